@@ -111,6 +111,8 @@ class JobDetails(_JobStatusFields, _StaleReadAgeField):
     """Number of consecutive times that a worker returned the job to its queue without finishing it."""
     waits_for: int
     """Number of dependencies that the job is still waiting for."""
+    deleted_dependencies: NotRequired[dict[str, str]]
+    """The known outcomes of deleted dependencies by ID: `succeeded`, `failed` or, for a batch, `partly_succeeded`."""
     result: NotRequired[Any]
     """The task's return value, if the job has succeeded."""
     token: NotRequired[int]

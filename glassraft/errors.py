@@ -85,7 +85,7 @@ class NotFinished(GlassraftError):
 
 
 class ResultsGone(GlassraftError):
-    """Results of a batch that the current job depends on have been pruned or purged.
+    """Results of jobs that the current job depends on have been pruned or purged.
 
     If a task lets this error propagate, its job is dead without further attempts.
     """

@@ -63,6 +63,7 @@ from glassraft.errors import (
 )
 from glassraft.explanation_types import Answer, Condition
 from glassraft.jobqueue.canonical_json import canonical, encode_in_order
+from glassraft.jobqueue.ids import parse_job_id
 from glassraft.jobqueue.validators import DEFAULT_COMMAND_SIZE_LIMITS
 from glassraft.rpc.client_credentials import NodeAddressesAndCredentials
 from glassraft.rpc.leader_client import LeaderClient
@@ -508,12 +509,12 @@ class JobQueue(WaitMixin, BulkOperationsMixin, WorkerApiMixin):
         return self._apply_action_to_jobs("Cancel", jobs)
 
     def retry(self, job: str, attempts: int = 0, *, dependents: bool = True) -> str:
-        """Run a dead or cancelled job again.
+        """Run a dead or cancelled job again, overriding its failed dependencies and its `at`.
 
         Args:
             job: ID of the job.
             attempts: Number of new attempts to allow, up to 10,000, or 0 for the job's original `max_attempts`.
-            dependents: Also restore the jobs that were cancelled because they depend on this job.
+            dependents: Also restore the jobs that their dependencies cancelled, once none of those is still failed.
 
         Returns:
             The job's new state.
@@ -706,6 +707,9 @@ class JobQueue(WaitMixin, BulkOperationsMixin, WorkerApiMixin):
 
     def _apply_action_to_jobs(self, method: str, jobs: Iterable[str], *params: Any) -> Sequence[JobActionResult]:
         pending = dict(enumerate(jobs))
+        if method == "Retry" and len(pending) > DEFAULT_COMMAND_SIZE_LIMITS.max_items:
+            # The nodes order the jobs of one command. Dependencies are older, and must not come in a later one.
+            pending = dict(sorted(pending.items(), key=lambda item: parse_job_id(item[1])))
         responses: dict[int, JobActionResult] = {}
         while pending:
             positions = list(islice(pending, DEFAULT_COMMAND_SIZE_LIMITS.max_items))

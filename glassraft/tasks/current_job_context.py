@@ -12,15 +12,13 @@ from contextvars import ContextVar
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Final, ParamSpec, Protocol, TypeVar, overload
 
-from glassraft.errors import BadArgument, NoJob, ResultsGone
-from glassraft.jobqueue.states import SUCCEEDED
+from glassraft.errors import BadArgument, NoJob
 from glassraft.jobqueue.validators import MAX_PROGRESS_NOTE_LENGTH
-from glassraft.rpc.xmlrpc_faults import Fault
 from glassraft.tasks.default_queue import default_queue, use_worker_client_as_fallback
+from glassraft.tasks.dependency_results import fetch_dependency_results
 from glassraft.tasks.job_handle import Progress
 from glassraft.tasks.job_specs import build_job_spec
 from glassraft.tasks.tracing import add_trace_context
-from glassraft.tasks.typed_calls import decode_job_result
 
 if TYPE_CHECKING:
     from glassraft.client.client import JobQueue
@@ -199,10 +197,10 @@ class CurrentJob:
             The results by job ID. A batch contributes each of its jobs. Jobs that did not succeed are omitted.
 
         Raises:
-            ResultsGone: Some of a batch's succeeded jobs have been pruned or purged.
+            ResultsGone: A job that had succeeded has been pruned or purged.
             NoQueue: Neither a default queue nor the worker's queue is available.
         """
-        return fetch_dependency_results(self.after, default_queue()) if self.after else {}
+        return fetch_dependency_results(self.after, default_queue(), self.id) if self.after else {}
 
     def cancelled(self) -> bool:
         """Return True if the task should stop, for example because its job was cancelled.
@@ -383,50 +381,3 @@ class JobLogFilter(logging.Filter):
             (current.id, current.task, current.attempt, current.failures + 1) if current else ("-", "-", 0, 0)
         )
         return True
-
-
-def fetch_dependency_results(dependencies: Sequence[str], queue: "JobQueue") -> dict[str, Any]:
-    """Return, by job ID, the results of the succeeded jobs among the given jobs and batches.
-
-    Raise `ResultsGone` if part of a batch has been pruned, so that partial results are not mistaken for complete.
-    """
-    try:
-        finished = queue.wait(dependencies, 0.0)
-    except Fault as error:
-        if error.name != "not_found":
-            raise
-        if len(dependencies) > 1:  # At least one ID is a batch or a deleted job, so fetch them one by one.
-            return {
-                id: result for each in dependencies for id, result in fetch_dependency_results([each], queue).items()
-            }
-        finished = queue.wait(_list_succeeded_jobs(dependencies[0], queue), 0.0)
-    return {id: decode_job_result(queue, outcome) for id, outcome in finished.items() if "result" in outcome}
-
-
-def _list_succeeded_jobs(batch: str, queue: "JobQueue") -> list[str]:
-    """Return the IDs of a batch's succeeded jobs in submission order, or an empty list if there is no such batch."""
-    jobs: list[str] = []
-    after = ""
-    while True:
-        page = queue.list(batch=batch, state=SUCCEEDED, limit=1_000, after=after)
-        jobs += [job["id"] for job in page["jobs"]]
-        after = page["next"]
-        if not after:
-            break
-    succeeded = _count_succeeded_jobs_in_batch(batch, queue)
-    if len(jobs) < succeeded:
-        raise ResultsGone(
-            f"the results of batch {batch} are incomplete: {len(jobs):,} of its {succeeded:,} succeeded jobs remain, "
-            "and the others were pruned. Increase kept_succeeded or the retention period, "
-            "or have the jobs store their results elsewhere"
-        )
-    return jobs[::-1]
-
-
-def _count_succeeded_jobs_in_batch(batch: str, queue: "JobQueue") -> int:
-    try:
-        return int(queue.get_batch(batch)["counts"][SUCCEEDED])
-    except Fault as error:
-        if error.name != "not_found":
-            raise
-        return 0

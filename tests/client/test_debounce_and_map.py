@@ -113,3 +113,14 @@ def test_map_keeps_its_results_for_a_delayed_summary(queue: JobQueue, clock: Man
     assert mapped.then.result(0) == 10
     clock.move(1_800)
     assert queue.list(task="map_part")["jobs"] == []
+
+
+def test_retry_of_more_ids_than_fit_in_one_command_begins_with_the_oldest() -> None:
+    with JobQueue.embedded() as queue:
+        first = queue.submit("first")
+        dependents = queue.submit_many([{"task": "next", "after": [first]}] * 1_000)
+        newest_first = [*reversed(dependents), first]
+        queue.cancel_many(newest_first)
+        responses = queue.retry_many(newest_first)
+        assert [response["job"] for response in responses] == newest_first
+        assert [response["state"] for response in responses] == ["waiting"] * 1_000 + ["ready"]

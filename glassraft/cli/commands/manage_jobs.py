@@ -35,6 +35,10 @@ def add_commands(commands: CommandRegistry) -> None:
         )
     )
     parser = commands.add("retry", _retry_jobs_command, "retry dead or cancelled jobs")
+    parser.epilog = (
+        "A selected job overrides its failed dependencies and its start time. To keep the order of a workflow, use "
+        "--state dead, which restores the cancelled dependents once none of their dependencies is still failed."
+    )
     add_job_selection_arguments(parser)
     parser.add_argument(
         "--attempts",
@@ -44,7 +48,9 @@ def add_commands(commands: CommandRegistry) -> None:
         help="number of attempts that each job gets (default: its original limit)",
     )
     parser.add_argument(
-        "--alone", action="store_true", help="do not retry the dependent jobs that were cancelled because of these jobs"
+        "--alone",
+        action="store_true",
+        help="do not restore the dependent jobs that were cancelled because of these jobs",
     )
     add_job_selection_arguments(
         commands.add("purge", _purge_jobs_command, "delete finished jobs with their results and history")

@@ -374,6 +374,7 @@ WRITE_STATEMENTS: Final[Mapping[str, str]] = {
     "job deadline": "UPDATE jobs SET deadline_ms = ? WHERE id = ?",
     "job told to stop": "UPDATE jobs SET cancel_requested_ms = ?, lease_until_ms = ?, lease_cap_ms = ?,"
     " history_n = ? WHERE id = ?",
+    "job stays cancelled": "UPDATE jobs SET cancel_requested_ms = ? WHERE id = ?",
     "job will not run": "UPDATE jobs SET state = ?, error = coalesce(?, error), finished_ms = ?, prune_ms = ?,"
     " history_n = ? WHERE id = ?",
     "job retried": "UPDATE jobs SET state = ?, at_ms = ?, attempts_allowed = ?, waits_for = ?, brings_back = ?,"
@@ -397,6 +398,8 @@ WRITE_STATEMENTS: Final[Mapping[str, str]] = {
     "job may be pruned": "UPDATE jobs SET prune_ms = ? WHERE id = ?",
     "dependency": "INSERT INTO dependencies (after, job, status) VALUES (?,?,?)",
     "dependency counted": "UPDATE dependencies SET status = ? WHERE after = ? AND job = ?",
+    "dependency outcome": "UPDATE dependencies INDEXED BY dependencies_by_status SET status = ?"
+    " WHERE after = ? AND status = ?",
     "dependency again": "UPDATE dependencies SET status = ?, held = 1 WHERE after = ? AND job = ?",
     "dependency let go": "UPDATE dependencies SET held = 0 WHERE after = ? AND job = ?",
     "dependency gone": "DELETE FROM dependencies WHERE after = ? AND job = ?",

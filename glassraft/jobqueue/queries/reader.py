@@ -26,6 +26,7 @@ from glassraft.jobqueue.machine.schema import (
     SUSPECT,
     USES_LATER_JOBS_PRUNE_TIME_SQL,
 )
+from glassraft.jobqueue.machine.workflows.link_statuses import OUTCOME_BY_STATUS
 from glassraft.jobqueue.queries import buffered_jobs, job_batches, job_search, schedules, tasks
 from glassraft.jobqueue.queries import queues as queue_reader
 from glassraft.jobqueue.queries.buffered_jobs import NO_BUSY_SLOTS, BusySlots
@@ -63,6 +64,11 @@ OLDEST_READY_JOB_TIME_SQL: Final = (
 )
 JOB_DEPENDENCIES_SQL: Final = (
     "SELECT after FROM dependencies INDEXED BY dependencies_of_jobs WHERE job = ? ORDER BY after"
+)
+DELETED_DEPENDENCIES_SQL: Final = (
+    "SELECT after, status FROM dependencies INDEXED BY dependencies_of_jobs WHERE job = ?"
+    " AND NOT EXISTS (SELECT 1 FROM jobs WHERE id = after) AND NOT EXISTS (SELECT 1 FROM batches WHERE id = after)"
+    " ORDER BY after"
 )
 LAST_DEAD_JOBS_SQL: Final = (
     "SELECT finished_ms, id FROM jobs INDEXED BY jobs_finished"
@@ -147,6 +153,8 @@ class QueueReader:
         response["args"], response["kwargs"] = parse(args), parse(kwargs)
         if row["linked"]:
             response["after"] = self._read_job_dependency_ids(number)
+            if outcomes := self._read_outcomes_of_deleted_dependencies(number):
+                response["deleted_dependencies"] = outcomes
         for name in ("tags", "on_dead", "trace"):
             if name in response:
                 response[name] = parse(response[name])
@@ -171,6 +179,10 @@ class QueueReader:
 
     def _read_job_dependency_ids(self, number: int) -> Sequence[str]:
         return [ids.format_job_id(earlier) for (earlier,) in self._connection.execute(JOB_DEPENDENCIES_SQL, (number,))]
+
+    def _read_outcomes_of_deleted_dependencies(self, number: int) -> dict[str, str]:
+        links = self._connection.execute(DELETED_DEPENDENCIES_SQL, (number,))
+        return {ids.format_job_id(id): OUTCOME_BY_STATUS[status] for id, status in links if status in OUTCOME_BY_STATUS}
 
     def _read_job_history(self, job: Mapping[str, Any]) -> list[dict[str, Any]]:
         rows = []

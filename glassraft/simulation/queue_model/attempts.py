@@ -30,9 +30,9 @@ from glassraft.simulation.queue_model.job import Job
 from glassraft.simulation.queue_model.submit import (
     DEPENDENCY_STATUS_PENDING,
     DEPENDENCY_STATUS_PENDING_MAY_FAIL,
-    DEPENDENCY_STATUS_RESOLVED,
     JobSubmissionModel,
     SubmittedJobSpec,
+    status_of_outcome,
 )
 
 LEASE_EXPIRED_EVENT: Final = "lease over"
@@ -333,6 +333,7 @@ class JobExecutionModel(JobSubmissionModel):
         """Cancel a job. A running job gets a cancellation request and a grace period instead."""
         if job.state in (SUCCEEDED, DEAD):
             return "wrong_state"
+        job.is_restorable = False
         if job.state == RUNNING and not job.cancel_requested:
             self.coverage_counts["told_to_stop"] += 1
             job.cancel_requested = True
@@ -345,7 +346,9 @@ class JobExecutionModel(JobSubmissionModel):
             self.change_job_state(job, CANCELLED)
         return job.state
 
-    def retry_job(self, job: Job, attempts: int | None = None, dependents: bool = True) -> str:
+    def retry_job(
+        self, job: Job, attempts: int | None = None, dependents: bool = True, *, is_restored: bool = False
+    ) -> str:
         """Retry a dead or cancelled job. With `dependents`, also retry the jobs cancelled because of it."""
         queue_key = (job.queue, job.uniqueness_key or "")
         if job.state not in (DEAD, CANCELLED) or job.is_superseded:
@@ -357,15 +360,17 @@ class JobExecutionModel(JobSubmissionModel):
             return "busy"
         if job.uniqueness_key is not None:
             self.key_holders[queue_key] = (job.number, None)
-        job.ready_at_ms, job.max_failures = self.now_ms, attempts or job.max_attempts
+        job.ready_at_ms = max(job.ready_at_ms, self.now_ms) if is_restored else self.now_ms
+        job.max_failures = attempts or job.max_attempts
+        job.is_restorable = False
         job.failures = job.unextended_leases = job.releases = 0
         job.cancel_requested, job.is_suspect, job.revives_dependents = False, False, dependents
-        for dependency in job.dependencies:
-            job.dependencies[dependency] = self._dependency_status_on_retry(job, dependency)
-            self.active_dependencies.add((dependency, job.number))
-        self.dependencies_changed += len(job.dependencies)
-        job.set_state(WAITING if self.has_pending_dependencies(job) else READY)
-        if dependents and job.number in self.ids_in_dependencies:
+        self.reset_dependencies(job)
+        if self.has_pending_dependencies(job):
+            job.set_state(WAITING)
+        else:
+            job.set_state(self.schedule_after_dependencies(job) if is_restored else READY)
+        if job.number in self.ids_in_dependencies:
             self.cascade_timers.add((self.now_ms, job.number))
         job.deadline_handled = False
         if self.would_miss_deadline(job):
@@ -380,13 +385,31 @@ class JobExecutionModel(JobSubmissionModel):
         """Whether the current command has restored or removed as many job dependencies as one command may."""
         return self.dependencies_changed >= dependencies.MAX_DEPENDENCY_CHANGES_PER_COMMAND
 
-    def _dependency_status_on_retry(self, job: Job, dependency: int) -> int:
-        """Return the status of one dependency of a retried job. A dependency that already failed counts as resolved."""
+    def schedule_after_dependencies(self, job: Job) -> str:
+        """Set the start time of a job whose dependencies have just finished, and return the state that it implies."""
+        job.ready_at_ms = max(job.ready_at_ms, self.now_ms) if job.delay_ms is None else self.now_ms + job.delay_ms
+        return SCHEDULED if job.ready_at_ms > self.now_ms else READY
+
+    def reset_dependencies(self, job: Job) -> None:
+        for dependency in job.dependencies:
+            job.dependencies[dependency] = self.dependency_status_on_retry(job, dependency)
+            self.active_dependencies.add((dependency, job.number))
+        self.dependencies_changed += len(job.dependencies)
+
+    def has_failed(self, dependency: int) -> bool:
+        """Return True if a job or batch has failed, or had failed when it was deleted."""
         if dependency in self.jobs:
-            return DEPENDENCY_STATUS_RESOLVED if self.jobs[dependency].is_finished else DEPENDENCY_STATUS_PENDING
+            return self.jobs[dependency].state in (DEAD, CANCELLED)
         self.update_batch_statuses()
+        return self.batch_has_failure(dependency) if dependency in self.batches else dependency in self.deleted_failures
+
+    def dependency_status_on_retry(self, job: Job, dependency: int) -> int:
+        """Return the status of one dependency of a retried job, which does not wait for one that has already failed."""
+        outcome = status_of_outcome(self.has_failed(dependency))
+        if dependency in self.jobs:
+            return outcome if self.jobs[dependency].is_finished else DEPENDENCY_STATUS_PENDING
         if dependency not in self.batches or self.is_batch_finished(dependency):
-            return DEPENDENCY_STATUS_RESOLVED
+            return outcome
         runs_anyway = self.batch_has_failure(dependency) or job.options.get("on_dependency") == "run"
         return DEPENDENCY_STATUS_PENDING_MAY_FAIL if runs_anyway else DEPENDENCY_STATUS_PENDING
 
@@ -430,8 +453,18 @@ class JobExecutionModel(JobSubmissionModel):
             del self.key_holders[queue_key]
         if job.batch in self.batches:
             self.batches[job.batch].removed_states.append(job.state)
+        self.record_outcome_before_deletion(job.number, has_failed=job.state != SUCCEEDED)
         job.state = STATE_OF_NONEXISTENT_JOB
         del self.jobs[job.number]
+
+    def record_outcome_before_deletion(self, dependency: int, *, has_failed: bool) -> None:
+        if dependency not in self.ids_in_dependencies:
+            return
+        if has_failed:
+            self.deleted_failures.add(dependency)
+        for job in self.jobs.values():
+            if dependency in job.dependencies:
+                job.dependencies[dependency] = status_of_outcome(has_failed)
 
 
 def _backoff_ms(job: Job) -> int:

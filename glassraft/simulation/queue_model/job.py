@@ -47,6 +47,8 @@ class Job:
     unknown_task_since_ms: int | None = None
     revives_dependents: bool = False
     """Whether the job's last manual retry also restores the dependent jobs that its failure had cancelled."""
+    is_restorable: bool = False
+    """Whether a dependency has cancelled the job, and no user has cancelled or retried it since."""
     is_superseded: bool = False
     """Whether a debounced job has taken over the job's key, so that the job gets no further attempts."""
     deadline_handled: bool = False

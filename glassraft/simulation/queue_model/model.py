@@ -231,7 +231,12 @@ class QueueModel(JobTimerAndCleanupModel):
         """Apply a Cancel, Retry or Purge command to the listed jobs, or start a bulk operation for a filter."""
         if "filter" not in arguments:
             action = partial(self.cancel_retry_or_purge_job, op, arguments)
-            return {"jobs": [self._apply_action_to_job(job_id, action) for job_id in arguments["jobs"]]}
+            listed = list(enumerate(arguments["jobs"]))
+            if op == "Retry":
+                order = self._order_for_retry({ids.parse_job_id(job_id) for _, job_id in listed})
+                listed.sort(key=lambda each: order.index(ids.parse_job_id(each[1])))
+            responses = {position: self._apply_action_to_job(job_id, action) for position, job_id in listed}
+            return {"jobs": [responses[position] for position in sorted(responses)]}
         if len(self.bulk_operations) >= bulk_operations.MAX_STORED_BULK_OPERATIONS:
             return "full"
         self.coverage_counts["filters"] += 1
@@ -239,6 +244,25 @@ class QueueModel(JobTimerAndCleanupModel):
         self.bulk_operations[number] = BulkOperation(op, arguments)
         self.cascade_timers.add((self.now_ms, number))
         return {"bulk": ids.format_job_id(number)}
+
+    def _order_for_retry(self, numbers: set[int]) -> list[int]:
+        """Return the IDs oldest first, but each after the failed ones among them on which it depends."""
+        failed = {number: self.jobs[number] for number in sorted(numbers & self.jobs.keys()) if self.has_failed(number)}
+        order: list[int] = []
+
+        def visit(number: int) -> None:
+            if number in order:
+                return
+            if number in failed:
+                for dependency in failed[number].dependencies:
+                    for other in failed.values():
+                        if dependency in (other.number, other.batch):
+                            visit(other.number)
+            order.append(number)
+
+        for number in sorted(numbers):
+            visit(number)
+        return order
 
     # Batches, queues and the cluster
 

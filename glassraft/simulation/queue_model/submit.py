@@ -13,7 +13,7 @@ from glassraft.simulation.queue_model.limits import QueueLimits
 
 DEPENDENCY_STATUS_PENDING: Final = 0
 DEPENDENCY_STATUS_RESOLVED: Final = 1
-DEPENDENCY_STATUS_CAUSED_CANCEL: Final = 2
+DEPENDENCY_STATUS_FAILED: Final = 2
 DEPENDENCY_STATUS_PENDING_MAY_FAIL: Final = 3
 """Status of a dependency on an unfinished job batch, if the dependent job runs even when jobs of the batch fail."""
 
@@ -56,6 +56,8 @@ class JobSubmissionModel:
         """For each (queue, uniqueness key): the job that has the key, and the key's expiry once the job finishes."""
         self.active_dependencies: set[tuple[int, int]] = set()
         """The (prerequisite, dependent job) ID pairs whose dependent job is unfinished or has only just finished."""
+        self.deleted_failures: set[int] = set()
+        """IDs of the jobs and job batches with dependents that had failed when they were deleted."""
         self.ids_in_dependencies: set[int] = set()
         """IDs of all jobs and job batches that have ever been on either side of a dependency."""
         self.cascade_timers: set[tuple[int, int]] = set()
@@ -211,7 +213,7 @@ class JobSubmissionModel:
                 has_failed = self.batch_has_failure(number)
                 is_done = self.is_batch_finished(number) and (runs_anyway or not has_failed)
                 job.dependencies[number] = (
-                    DEPENDENCY_STATUS_RESOLVED
+                    status_of_outcome(has_failed)
                     if is_done
                     else DEPENDENCY_STATUS_PENDING_MAY_FAIL
                     if runs_anyway
@@ -221,7 +223,7 @@ class JobSubmissionModel:
                 state = self.jobs[number].state
                 has_failed = state in (DEAD, CANCELLED)
                 job.dependencies[number] = (
-                    DEPENDENCY_STATUS_RESOLVED
+                    status_of_outcome(has_failed)
                     if state == SUCCEEDED or (has_failed and runs_anyway)
                     else DEPENDENCY_STATUS_PENDING
                 )
@@ -314,6 +316,10 @@ class JobSubmissionModel:
             has_changed = is_finished > was_finished or has_failed != had_failed
             if (number in self.ids_in_dependencies and has_changed) or (is_empty and not was_empty):
                 self.cascade_timers.add((self.now_ms, number))
+
+
+def status_of_outcome(has_failed: bool) -> int:
+    return DEPENDENCY_STATUS_FAILED if has_failed else DEPENDENCY_STATUS_RESOLVED
 
 
 def _is_debounced(item: SubmittedJobSpec) -> bool:

@@ -28,11 +28,11 @@ from glassraft.jobqueue.validators import MIN_RETENTION_MS
 from glassraft.simulation.queue_model.attempts import JobExecutionModel
 from glassraft.simulation.queue_model.job import Job
 from glassraft.simulation.queue_model.submit import (
-    DEPENDENCY_STATUS_CAUSED_CANCEL,
+    DEPENDENCY_STATUS_FAILED,
     DEPENDENCY_STATUS_PENDING,
     DEPENDENCY_STATUS_PENDING_MAY_FAIL,
-    DEPENDENCY_STATUS_RESOLVED,
     JobBatch,
+    status_of_outcome,
 )
 
 TIMER_KIND_LEASE_EXPIRY: Final = 0
@@ -142,10 +142,12 @@ class JobTimerAndCleanupModel(JobExecutionModel):
                 used += 1
         if job is not None and job.is_finished:
             for dependent in self._dependents_with_status(number, DEPENDENCY_STATUS_PENDING)[: budget - used]:
-                dependent.dependencies[number] = self._resolve_dependency(number, dependent, job.state != SUCCEEDED)
+                if self.is_dependency_edit_budget_spent:
+                    return budget
+                self._resolve_dependency(number, dependent, job.state != SUCCEEDED)
                 used += 1
-        if job is not None and job.revives_dependents and job.state not in (DEAD, CANCELLED):
-            used += self._retry_cancelled_dependents(number, budget - used)
+        if job is not None and job.state not in (DEAD, CANCELLED):
+            used += self._reopen_dependencies(job, budget - used)
         return used
 
     def _allow_pruning_of_dependency(self, dependency: int) -> None:
@@ -164,39 +166,52 @@ class JobTimerAndCleanupModel(JobExecutionModel):
     def _dependents_with_status(self, number: int, status: int) -> list[Job]:
         return [job for _, job in sorted(self.jobs.items()) if job.dependencies.get(number) == status]
 
-    def _resolve_dependency(self, number: int, dependent: Job, has_failed: bool) -> int:
-        """Cancel or unblock a job whose dependency has finished, and return the dependency's new status."""
+    def _resolve_dependency(self, number: int, dependent: Job, has_failed: bool) -> None:
+        """Record the outcome of a dependency, and cancel or unblock the job if it is waiting."""
+        must_succeed = dependent.dependencies[number] == DEPENDENCY_STATUS_PENDING
+        has_earlier_failure = DEPENDENCY_STATUS_FAILED in dependent.dependencies.values()
+        dependent.dependencies[number] = status_of_outcome(has_failed)
         if dependent.state != WAITING:
-            return DEPENDENCY_STATUS_RESOLVED
-        if has_failed and dependent.options.get("on_dependency") != "run":
+            return
+        if has_failed and must_succeed and dependent.options.get("on_dependency") != "run":
             self.coverage_counts["cascades_cancelled"] += 1
             dependency = self.jobs.get(number)
             self.coverage_counts["cascades_over_a_change_of_leader"] += (
                 dependency is not None and dependency.finished_term != self.term
             )
             self.change_job_state(dependent, CANCELLED)
-            return DEPENDENCY_STATUS_CAUSED_CANCEL
+            dependent.is_restorable = True
+            return
         self.coverage_counts["ran_after_a_bad_end"] += has_failed
-        dependent.dependencies[number] = DEPENDENCY_STATUS_RESOLVED
+        if has_earlier_failure and not self.has_pending_dependencies(dependent):
+            self.reset_dependencies(dependent)  # That dependency may have been retried.
         if not self.has_pending_dependencies(dependent):
-            delay_ms = dependent.delay_ms
-            dependent.ready_at_ms = (
-                max(dependent.ready_at_ms, self.now_ms) if delay_ms is None else self.now_ms + delay_ms
-            )
-            self.change_job_state(dependent, SCHEDULED if dependent.ready_at_ms > self.now_ms else READY)
-        return DEPENDENCY_STATUS_RESOLVED
+            self.change_job_state(dependent, self.schedule_after_dependencies(dependent))
 
-    def _retry_cancelled_dependents(self, number: int, budget: int) -> int:
-        """Retry up to `budget` jobs that were cancelled because a prerequisite failed, and return the budget used."""
-        cancelled = self._dependents_with_status(number, DEPENDENCY_STATUS_CAUSED_CANCEL)[:budget]
-        for dependent in cancelled:
+    def _reopen_dependencies(self, retried: Job | JobBatch, budget: int) -> int:
+        """Update up to `budget` dependents of a job or batch that is no longer failed, and return the budget used."""
+        dependents = self._dependents_with_status(retried.number, DEPENDENCY_STATUS_FAILED)[:budget]
+        for dependent in dependents:
             if self.is_dependency_edit_budget_spent:
                 return budget
-            dependent.dependencies[number] = DEPENDENCY_STATUS_RESOLVED
-            if dependent.state == CANCELLED:
-                self.coverage_counts["dependents_brought_back"] += 1
-                self.retry_job(dependent)
-        return len(cancelled)
+            dependent.dependencies[retried.number] = self.dependency_status_on_retry(dependent, retried.number)
+            if retried.revives_dependents and dependent.is_restorable:
+                self._restore_unless_blocked(dependent)
+        return len(dependents)
+
+    def _restore_unless_blocked(self, job: Job) -> None:
+        self.update_batch_statuses()
+        for number, status in job.dependencies.items():
+            dependency = self.jobs.get(number) or self.batches.get(number)
+            is_recorded = status == DEPENDENCY_STATUS_FAILED
+            if is_recorded and (dependency is None or self.has_failed(number) or dependency.revives_dependents):
+                return
+        if failed := [number for number in job.dependencies if self.has_failed(number)]:
+            job.dependencies |= dict.fromkeys(failed, DEPENDENCY_STATUS_FAILED)
+            self.dependencies_changed += len(job.dependencies)
+        else:
+            self.coverage_counts["dependents_brought_back"] += 1
+            self.retry_job(job, is_restored=True)
 
     def _update_batch_dependents(self, batch: JobBatch, budget: int) -> int:
         """Cancel a job batch's dependents if a job failed, or unblock them if it is done. Return the budget used."""
@@ -209,12 +224,12 @@ class JobTimerAndCleanupModel(JobExecutionModel):
             (DEPENDENCY_STATUS_PENDING_MAY_FAIL, is_finished),
         ):
             for dependent in self._dependents_with_status(number, status)[: budget - used] if applies else ():
-                dependent.dependencies[number] = self._resolve_dependency(
-                    number, dependent, has_failed and status == DEPENDENCY_STATUS_PENDING
-                )
+                if self.is_dependency_edit_budget_spent:
+                    return budget
+                self._resolve_dependency(number, dependent, has_failed)
                 used += 1
-        if batch.revives_dependents and not has_failed:
-            used += self._retry_cancelled_dependents(number, budget - used)
+        if not has_failed:
+            used += self._reopen_dependencies(batch, budget - used)
         for kept in () if self.has_unfinished_dependents(number) else sorted(batch.kept_results)[: budget - used]:
             batch.kept_results.remove(kept)
             self._allow_pruning_of_dependency(kept)
@@ -223,6 +238,7 @@ class JobTimerAndCleanupModel(JobExecutionModel):
             if self.now_ms < finished_ms + job_batches.BATCH_RETENTION_MS:
                 self.cascade_timers.add((finished_ms + job_batches.BATCH_RETENTION_MS, number))
             else:
+                self.record_outcome_before_deletion(number, has_failed=has_failed)
                 del self.batches[number]
         return used
 

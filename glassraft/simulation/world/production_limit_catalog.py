@@ -594,10 +594,7 @@ OVERRIDABLE_CONSTANTS: Final[Mapping[str, OverridableConstant]] = {
 
 NEVER_OVERRIDDEN_CONSTANTS: Final[Mapping[str, str]] = {
     "names, formats, units and other constants that are not limits": """
-        jobqueue.canonical_json jobqueue.machine.workflows.dependencies.DEPENDENCY_STATUS_PENDING
-        jobqueue.machine.workflows.dependencies.DEPENDENCY_STATUS_RESOLVED
-        jobqueue.machine.workflows.dependencies.DEPENDENCY_STATUS_CAUSED_CANCEL
-        jobqueue.machine.workflows.dependencies.DEPENDENCY_STATUS_AWAITS_ANY_OUTCOME
+        jobqueue.canonical_json jobqueue.machine.workflows.link_statuses
         jobqueue.machine.timers.TIMER_KIND_LEASE_EXPIRY jobqueue.validators jobqueue.ids jobqueue.machine.cluster_ids
         jobqueue.machine.jobs.counts jobqueue.machine.backup_restore jobqueue.machine.schema
         jobqueue.machine.dispatch.queue_limits jobqueue.machine.state_machine_versions

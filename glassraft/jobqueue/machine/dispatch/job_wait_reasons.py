@@ -18,9 +18,11 @@ from glassraft.jobqueue.machine.dispatch.queue_limits import (
 )
 from glassraft.jobqueue.machine.dispatch.queue_partition_cache import NO_PARTITION
 from glassraft.jobqueue.machine.dispatch.worker_task_matching import ClaimableJobFinder
+from glassraft.jobqueue.machine.jobs.retry import find_unique_key_conflict
+from glassraft.jobqueue.machine.state_machine_versions import STATE_MACHINE_V9
 from glassraft.jobqueue.machine.store import Job, Store
-from glassraft.jobqueue.machine.workflows import job_batches
-from glassraft.jobqueue.machine.workflows.dependencies import (
+from glassraft.jobqueue.machine.workflows import job_batches, restoration
+from glassraft.jobqueue.machine.workflows.link_statuses import (
     DEPENDENCY_STATUS_AWAITS_ANY_OUTCOME,
     DEPENDENCY_STATUS_PENDING,
 )
@@ -193,7 +195,36 @@ def _explain_finished_job(
     detail = f": {_shorten_error(error)}" if error and job.state in (DEAD, CANCELLED) else ""
     by = f" Its last worker was {job.worker}." if job.worker else " No worker ever claimed it."
     finished = Condition("it has finished", True, f"{job.state}, {ago}")
-    return Answer(f"Is job {id_string} waiting?", (submitted, finished), f"No: it {ended} {ago}{detail}.{by}")
+    conclusion = f"No: it {ended} {ago}{detail}.{by}"
+    if context.store.is_version_at_least(STATE_MACHINE_V9) and restoration.is_restorable(context.store, job):
+        conclusion = f"No: a dependency cancelled it {ago}. {_describe_how_to_restore(context.store, job)}"
+    elif job.state == CANCELLED and job.cancel_requested_ms is not None and job.waits_for:
+        conclusion += " It was also cancelled on request, so it will not be restored."
+    return Answer(f"Is job {id_string} waiting?", (submitted, finished), conclusion)
+
+
+def _describe_how_to_restore(store: Store, job: Job) -> str:
+    """Return what keeps a job cancelled after a dependency has cancelled it, and the remedy."""
+    failed_ids = restoration.list_failed_dependencies(store, job)
+    if not failed_ids:
+        if holder := find_unique_key_conflict(store, job):
+            return f"Job {ids.format_job_id(holder)} now holds its key. Retry this job once the key is free."
+        return "None of its dependencies is still failed. Retry this job itself to run it."
+    jobs = store.find_jobs_by_ids(failed_ids)
+    batches = {each: job_batches.find_by_id(store, each) for each in failed_ids if each not in jobs}
+    if deleted_ids := [each for each, batch in batches.items() if batch is None]:
+        name = ids.format_job_id(deleted_ids[0])
+        return f"Its dependency {name} failed and was deleted. Retry this job itself to run it without that result."
+    first_id, *other_ids = failed_ids
+    others = f", and {len(other_ids):,} more of its dependencies failed" if other_ids else ""
+    if batch := batches.get(first_id):
+        failures = format_count(batch.unsuccessful_count, "dead or cancelled job")
+        remedy = "Retry the failed jobs to restore this one. If one was deleted, retry this job itself."
+        return f"Batch {batch.name!r} has {failures}{others}. {remedy}"
+    problem = f"Job {ids.format_job_id(first_id)} is {jobs[first_id].state}{others}."
+    if restoration.is_restorable(store, jobs[first_id]):
+        return f"{problem} That job was cancelled by a dependency too, so ask why it waits, and retry the cause."
+    return f"{problem} Retry {'them' if other_ids else 'that job'} to restore this one."
 
 
 def _shorten_error(error: str) -> str:

@@ -22,12 +22,15 @@ from glassraft.jobqueue.machine.rejections import job_error_response
 from glassraft.jobqueue.machine.retention import prunable_job_id_ranges
 from glassraft.jobqueue.machine.retention.delete_job_rows import FinishedJob, delete_jobs
 from glassraft.jobqueue.machine.retention.pruning import is_result_needed_by_batch_dependent
+from glassraft.jobqueue.machine.state_machine_versions import STATE_MACHINE_V9
 from glassraft.jobqueue.machine.store import Job, Store
 from glassraft.jobqueue.machine.workflows.dependencies import (
     count_deleted_dependency_rows,
     has_unfinished_dependents,
     is_dependency_change_budget_spent,
 )
+from glassraft.jobqueue.machine.workflows.restoration import is_restorable
+from glassraft.jobqueue.machine.workflows.retry_order import iter_in_dependency_order
 from glassraft.jobqueue.states import (
     CANCELLED,
     FINISHED_STATES,
@@ -61,6 +64,8 @@ def make_cancel_job_callback(store: Store) -> PerJobCallback:
             return _reject_wrong_job_state(id_string, job, "so it can no longer be cancelled")
         if job.state != CANCELLED:
             end_job_without_running(store, job, "cancelled", CANCELLED, MANUAL_CANCEL_MESSAGE)
+        elif store.is_version_at_least(STATE_MACHINE_V9) and is_restorable(store, job):
+            store.write_rows("job stays cancelled", [(store.now_ms, job.id)])
         return {"job": id_string, "ok": True, "state": CANCELLED}
 
     return cancel_one
@@ -71,13 +76,22 @@ def retry_jobs(store: Store, arguments: dict[str, Any]) -> dict[str, Any]:
 
     A job gets `attempts` attempts, or as many as it was submitted with. Attempt numbers and fencing tokens keep
     increasing, the backoff restarts, and a deadline that has passed is dropped. With `dependents` (the default),
-    jobs that were cancelled because of a retried job run again after it.
+    the jobs that they cancelled are restored (workflows/restoration.py).
     """
     attempts: int | None = arguments.get("attempts")
     dependents: bool = arguments.get("dependents", True)
-    return _run_operation_on_jobs(
-        store, arguments["jobs"], make_retry_job_callback(store, attempts, dependents=dependents)
-    )
+    id_strings: list[str] = arguments["jobs"]
+    retry_one = make_retry_job_callback(store, attempts, dependents=dependents)
+    if not store.is_version_at_least(STATE_MACHINE_V9):
+        return _run_operation_on_jobs(store, id_strings, retry_one)
+    positions_by_id: dict[int, list[int]] = {}
+    for position, id_string in enumerate(id_strings):
+        positions_by_id.setdefault(ids.parse_job_id(id_string), []).append(position)
+    responses = {}
+    for job_id in iter_in_dependency_order(store, positions_by_id):
+        for position in positions_by_id[job_id]:
+            responses[position] = _run_operation_on_job(store, id_strings[position], retry_one)
+    return {"jobs": [responses[position] for position in sorted(responses)]}
 
 
 def make_retry_job_callback(store: Store, attempts: int | None, *, dependents: bool) -> PerJobCallback:

@@ -2,9 +2,10 @@
 
 from glassraft.jobqueue.machine.jobs import unique_keys
 from glassraft.jobqueue.machine.jobs.attempts import would_miss_deadline
+from glassraft.jobqueue.machine.state_machine_versions import STATE_MACHINE_V9
 from glassraft.jobqueue.machine.store import Job, Store
 from glassraft.jobqueue.machine.workflows import dependencies, job_batches
-from glassraft.jobqueue.states import READY, WAITING
+from glassraft.jobqueue.states import READY, SCHEDULED, WAITING
 
 
 def find_unique_key_conflict(store: Store, job: Job) -> int | None:
@@ -13,24 +14,30 @@ def find_unique_key_conflict(store: Store, job: Job) -> int | None:
     return None if held is None or held.job == job.id else held.job
 
 
-def retry_job(store: Store, job: Job, attempts: int | None, *, dependents: bool) -> str:
+def retry_job(store: Store, job: Job, attempts: int | None, *, dependents: bool, keeps_start_time: bool = False) -> str:
     """Make a dead or cancelled job ready, or waiting if it has unfinished dependencies. Return its state.
 
-    With `dependents`, the jobs that it cancelled are retried too. Nothing changes if another job holds its key.
+    With `dependents`, the jobs that it cancelled are restored. With `keeps_start_time`, it is scheduled instead of
+    ready if that time has not come. Nothing changes if another job holds its key.
     """
     if find_unique_key_conflict(store, job) is not None:
         return job.state
     if job.key is not None:
         unique_keys.assign_key_to_job(store, job.queue, job.key, job.id)
     waits_for = dependencies.reset_dependencies_for_retry(store, job) if job.linked else 0
-    after = WAITING if waits_for else READY
+    at_ms = store.now_ms
+    if keeps_start_time:
+        at_ms = max(job.at_ms, store.now_ms) if waits_for else dependencies.compute_start_time_ms(store, job)
+    after = WAITING if waits_for else SCHEDULED if at_ms > store.now_ms else READY
     [n] = store.record_job_state_transition([job], "retried", after)
     deadline_ms = None if would_miss_deadline(store, job) else job.deadline_ms
-    row = (after, store.now_ms, attempts, waits_for, int(dependents), deadline_ms, n, job.id)
+    row = (after, at_ms, attempts, waits_for, int(dependents), deadline_ms, n, job.id)
     store.write_rows("job retried", [row])
+    if after == SCHEDULED:
+        store.add_job_start_timers([(at_ms, job.id)])
     if deadline_ms is not None:
         store.add_deadline_timers([(deadline_ms, job.id)])
-    if dependents and job.linked:
+    if job.linked and (dependents or store.is_version_at_least(STATE_MACHINE_V9)):
         store.set_timer_to_update_dependents(job.id)
     if job.batch is not None:
         job_batches.set_whether_to_retry_dependents(store, job.batch, dependents)

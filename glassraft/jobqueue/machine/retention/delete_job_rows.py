@@ -8,6 +8,7 @@ from glassraft.jobqueue.machine.jobs import unique_keys
 from glassraft.jobqueue.machine.retention import prunable_job_id_ranges
 from glassraft.jobqueue.machine.state_machine_versions import STATE_MACHINE_V3
 from glassraft.jobqueue.machine.store import Job, Store
+from glassraft.jobqueue.machine.workflows.link_statuses import choose_outcome_status, record_outcome_before_deletion
 from glassraft.jobqueue.states import STATE_OF_NONEXISTENT_JOB, SUCCEEDED, check_transition
 
 
@@ -45,6 +46,9 @@ def delete_jobs(store: Store, jobs: Sequence[FinishedJob], event: str) -> int:
         groups.setdefault((job.queue, job.state), []).extend(job.ids_deleted_together)
         if job.batch is not None:
             store.record_job_batch_transition(job.batch, job.state, STATE_OF_NONEXISTENT_JOB)
+        if job.linked:
+            status = choose_outcome_status(store, has_failed=job.state != SUCCEEDED)
+            record_outcome_before_deletion(store, job.id, status)
         if job.key is not None and job.state != SUCCEEDED and store.is_version_at_least(STATE_MACHINE_V3):
             unique_keys.release_key_before_expiry(store, job.queue, job.key, job.id)
     for (queue, state), group in groups.items():

@@ -18,12 +18,12 @@ from glassraft.jobqueue.machine.retention.delete_job_rows import FINISHED_JOB_CO
 from glassraft.jobqueue.machine.state_machine_versions import STATE_MACHINE_V3, STATE_MACHINE_V4
 from glassraft.jobqueue.machine.store import Job, Store
 from glassraft.jobqueue.machine.workflows.dependencies import (
-    DEPENDENCY_STATUS_RESOLVED,
     HAS_UNFINISHED_DEPENDENT_SQL,
     count_deleted_dependency_rows,
     has_unfinished_dependents,
     is_dependency_change_budget_spent,
 )
+from glassraft.jobqueue.machine.workflows.link_statuses import DEPENDENCY_STATUS_RESOLVED
 from glassraft.jobqueue.states import SUCCEEDED
 from glassraft.jobqueue.validators import MIN_RETENTION_MS
 

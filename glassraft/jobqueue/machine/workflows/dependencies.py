@@ -1,7 +1,7 @@
 """Dependencies between jobs: what each job waits for, and which jobs must be kept for their dependents.
 
 A row of the `dependencies` table links a dependent job to one dependency, which is a job or a whole batch. The
-link's status records whether the dependency's outcome has been processed. `held` is 1 while the dependent is
+link's status records the dependency's outcome once it is processed. `held` is 1 while the dependent is
 unfinished, which protects the dependency from pruning and purging. outcome_propagation.py updates the dependents.
 """
 
@@ -13,19 +13,26 @@ from glassraft.jobqueue.job_row_lookup import JOB_STATES_SQL, fetch_job_rows
 from glassraft.jobqueue.machine.rejections import reject_command
 from glassraft.jobqueue.machine.retention import prunable_job_id_ranges
 from glassraft.jobqueue.machine.retention.delete_job_rows import FinishedJob
-from glassraft.jobqueue.machine.state_machine_versions import STATE_MACHINE_V3
+from glassraft.jobqueue.machine.state_machine_versions import STATE_MACHINE_V3, STATE_MACHINE_V9
 from glassraft.jobqueue.machine.store import Job, Rejection, Store
 from glassraft.jobqueue.machine.workflows import job_batches
 from glassraft.jobqueue.machine.workflows.job_batches import Batch
+from glassraft.jobqueue.machine.workflows.link_statuses import (
+    AWAITED_STATUSES,
+    DEPENDENCY_STATUS_AWAITS_ANY_OUTCOME,
+    DEPENDENCY_STATUS_PENDING,
+    DEPENDENCY_STATUS_RESOLVED,
+    OUTCOME_BY_STATUS,
+    choose_outcome_status,
+)
 from glassraft.jobqueue.states import FINISHED_STATES, SUCCEEDED
 
-DEPENDENCY_STATUS_PENDING: Final = 0
-DEPENDENCY_STATUS_RESOLVED: Final = 1
-DEPENDENCY_STATUS_CAUSED_CANCEL: Final = 2
-"""Status of a dependency that died or was cancelled, and so caused the job that waited for it to be cancelled."""
-DEPENDENCY_STATUS_AWAITS_ANY_OUTCOME: Final = 3
-"""Status of a dependency on a job batch that must finish but need not succeed before the dependent job runs."""
-
+DEPENDENT_JOBS_SQL: Final = (
+    "SELECT job FROM dependencies INDEXED BY dependencies_by_status WHERE after = ? AND status = ? ORDER BY job LIMIT ?"
+)
+LINK_STATUSES_SQL: Final = (
+    "SELECT after, status FROM dependencies INDEXED BY dependencies_of_jobs WHERE job = ? ORDER BY after"
+)
 JOB_DEPENDENCIES_SQL: Final = (
     "SELECT after FROM dependencies INDEXED BY dependencies_of_jobs WHERE job = ? ORDER BY after"
 )
@@ -68,7 +75,7 @@ class DependencyLookup:
     """
 
     def __init__(self, store: Store, items: Sequence[dict[str, Any]], job_ids: Sequence[int], first_id: int) -> None:
-        self._store = store
+        self.store = store
         self.first_id = first_id
         id_strings = {each for item in items for each in item.get("after", ()) if isinstance(each, str)}
         parsed = {id_string: ids.parse_job_id(id_string) for id_string in id_strings}
@@ -87,10 +94,10 @@ class DependencyLookup:
         return sorted(set(self.ids_by_item[position]))
 
     def find_job_batch(self, batch_id: int) -> Batch | None:
-        if self._store.batch_transitions:
+        if self.store.batch_transitions:
             self._batches.clear()
         if batch_id not in self._batches:
-            self._batches[batch_id] = job_batches.find_by_id(self._store, batch_id)
+            self._batches[batch_id] = job_batches.find_by_id(self.store, batch_id)
         return self._batches[batch_id]
 
 
@@ -121,23 +128,21 @@ def build_dependency_rows(job: int, item: dict[str, Any], lookup: DependencyLook
         batch = lookup.find_job_batch(dependency_id) if not state and dependency_id < lookup.first_id else None
         if batch is not None:
             named_batches.append(dependency_id)
-            status = _job_batch_dependency_status(batch, runs_anyway=runs_anyway)
+            status = _job_batch_dependency_status(lookup.store, batch, runs_anyway=runs_anyway)
             has_failed = bool(batch.unsuccessful_count)
         else:
             is_done = state == SUCCEEDED or (state in FINISHED_STATES and runs_anyway)
-            status = DEPENDENCY_STATUS_RESOLVED if is_done else DEPENDENCY_STATUS_PENDING
+            status = choose_status_for_job(lookup.store, state) if is_done else DEPENDENCY_STATUS_PENDING
             has_failed = state in FINISHED_STATES
         rows.append((dependency_id, job, status))
         if has_failed and status == DEPENDENCY_STATUS_PENDING:
             failed_ids.append(dependency_id)
-    return NewJobDependencies(
-        sum(status != DEPENDENCY_STATUS_RESOLVED for _, _, status in rows), rows, failed_ids, named_batches
-    )
+    return NewJobDependencies(sum(status in AWAITED_STATUSES for _, _, status in rows), rows, failed_ids, named_batches)
 
 
-def _job_batch_dependency_status(batch: Batch, *, runs_anyway: bool) -> int:
+def _job_batch_dependency_status(store: Store, batch: Batch, *, runs_anyway: bool) -> int:
     if batch.is_finished and (runs_anyway or not batch.unsuccessful_count):
-        return DEPENDENCY_STATUS_RESOLVED
+        return choose_outcome_status(store, has_failed=bool(batch.unsuccessful_count))
     return DEPENDENCY_STATUS_AWAITS_ANY_OUTCOME if runs_anyway else DEPENDENCY_STATUS_PENDING
 
 
@@ -145,7 +150,7 @@ def insert_dependency_rows(store: Store, new: Sequence[NewJobDependencies]) -> N
     rows = [row for each in new for row in each.rows]
     store.write_rows("dependency", rows)
     prunable_job_id_ranges.detach_jobs_from_id_ranges(
-        store, sorted({dependency_id for dependency_id, _, status in rows if status == DEPENDENCY_STATUS_RESOLVED})
+        store, sorted({dependency_id for dependency_id, _, status in rows if status not in AWAITED_STATUSES})
     )
     store.write_rows(
         "job linked", [(dependency_id,) for dependency_id in sorted({dependency_id for dependency_id, _, _ in rows})]
@@ -159,32 +164,44 @@ def insert_dependency_rows(store: Store, new: Sequence[NewJobDependencies]) -> N
 
 
 def reset_dependencies_for_retry(store: Store, job: Job) -> int:
-    """Reset the dependency rows of a retried job, and return the number of dependencies that it must wait for."""
-    waits_for = 0
+    """Derive a job's links from the current states of its dependencies, and return how many it must wait for.
+
+    Dependencies that have already failed neither delay nor cancel the job.
+    """
     rows = []
-    dependency_ids = [dependency_id for (dependency_id,) in store.read(JOB_DEPENDENCIES_SQL, (job.id,)).fetchall()]
-    states = dict(fetch_job_rows(store.read, JOB_STATES_SQL, dependency_ids))
-    for dependency_id in dependency_ids:
-        status = _dependency_status_after_retry(store, job, dependency_id, states.get(dependency_id))
-        waits_for += status != DEPENDENCY_STATUS_RESOLVED
+    old_statuses = dict(store.read(LINK_STATUSES_SQL, (job.id,)).fetchall())
+    states = dict(fetch_job_rows(store.read, JOB_STATES_SQL, list(old_statuses)))
+    for dependency_id, old_status in old_statuses.items():
+        if dependency_id in states:
+            status = choose_status_for_job(store, states[dependency_id])
+        elif batch := job_batches.find_by_id(store, dependency_id):
+            status = choose_status_for_batch(store, job, batch)
+        elif old_status in OUTCOME_BY_STATUS and store.is_version_at_least(STATE_MACHINE_V9):
+            status = old_status
+        else:
+            status = DEPENDENCY_STATUS_RESOLVED
         rows.append((status, dependency_id, job.id))
     store.write_rows("dependency again", rows)
     store.dependency_rows_changed += len(rows)
-    return waits_for
+    return sum(status in AWAITED_STATUSES for status, _, _ in rows)
 
 
-def _dependency_status_after_retry(store: Store, job: Job, dependency_id: int, state: str | None) -> int:
-    """Return the status of one dependency of a retried job. Earlier failures do not cancel the job again."""
-    if state is not None:
-        return DEPENDENCY_STATUS_RESOLVED if state in FINISHED_STATES else DEPENDENCY_STATUS_PENDING
-    batch = job_batches.find_by_id(store, dependency_id)
-    if batch is None or batch.is_finished:
-        return DEPENDENCY_STATUS_RESOLVED
-    return (
-        DEPENDENCY_STATUS_AWAITS_ANY_OUTCOME
-        if batch.unsuccessful_count or job.on_dependency == DEPENDENCY_FAILURE_POLICY_RUN
-        else DEPENDENCY_STATUS_PENDING
-    )
+def choose_status_for_job(store: Store, state: str) -> int:
+    """Return the status of a link to a job in this state, if an earlier failure is not to cancel the dependent."""
+    if state in FINISHED_STATES:
+        return choose_outcome_status(store, has_failed=state != SUCCEEDED)
+    return DEPENDENCY_STATUS_PENDING
+
+
+def choose_status_for_batch(store: Store, dependent: Job, batch: Batch) -> int:
+    """Return the status of a link to a batch, if an earlier failure is not to cancel the dependent."""
+    runs_anyway = bool(batch.unsuccessful_count) or dependent.on_dependency == DEPENDENCY_FAILURE_POLICY_RUN
+    return _job_batch_dependency_status(store, batch, runs_anyway=runs_anyway)
+
+
+def compute_start_time_ms(store: Store, job: Job) -> int:
+    """Return when a job may start if its last dependency finishes now. Its delay starts at this point."""
+    return max(job.at_ms, store.now_ms) if job.delay_ms is None else store.now_ms + job.delay_ms
 
 
 def count_deleted_dependency_rows(store: Store, job: Job | FinishedJob) -> None:

@@ -8,9 +8,16 @@ after the job is deleted. A batch is finished once it is closed and all its jobs
 from collections.abc import Sequence
 from typing import Any, Final, NamedTuple
 
+from glassraft.errors import BadArgument
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.machine.rejections import reject_command
+from glassraft.jobqueue.machine.state_machine_versions import STATE_MACHINE_V9
 from glassraft.jobqueue.machine.store import Rejection, Store
+from glassraft.jobqueue.machine.workflows.link_statuses import (
+    DEPENDENCY_STATUS_PARTLY_SUCCEEDED,
+    choose_outcome_status,
+    record_outcome_before_deletion,
+)
 from glassraft.jobqueue.states import STATE_OF_NONEXISTENT_JOB, STATES, UNFINISHED_STATES
 from glassraft.jobqueue.validators import DAY_MS
 
@@ -61,7 +68,7 @@ class Batch(NamedTuple):
 _COLUMNS: Final = ", ".join(Batch._fields)
 BATCH_BY_ID_SQL: Final = f"SELECT {_COLUMNS} FROM batches WHERE id = ?"
 OLDEST_DELETABLE_BATCH_SQL: Final = (
-    "SELECT id, name FROM batches WHERE finished_ms IS NOT NULL AND kept = 0 AND NOT EXISTS"
+    f"SELECT {_COLUMNS} FROM batches WHERE finished_ms IS NOT NULL AND kept = 0 AND NOT EXISTS"
     " (SELECT 1 FROM dependencies INDEXED BY dependencies_held WHERE after = batches.id AND held = 1)"
     " ORDER BY id LIMIT 1"
 )
@@ -92,7 +99,7 @@ def get_or_create_batch(store: Store, arguments: dict[str, Any]) -> dict[str, An
 
 def close_batch(store: Store, arguments: dict[str, Any]) -> dict[str, Any] | Rejection:
     """Close a job batch, so that it accepts no more jobs. This is idempotent. Return {"batch", "counts"}."""
-    batch = find_by_name(store, arguments["name"])
+    batch = _find_by_name_or_id(store, arguments["name"])
     if batch is None:
         return _reject_not_found(arguments["name"])
     if batch.closed_ms is None:
@@ -114,10 +121,20 @@ def find_by_name(store: Store, name: str) -> Batch | None:
     return _query_batch(store, BATCH_BY_NAME_SQL, name)
 
 
+def _find_by_name_or_id(store: Store, name_or_id: str) -> Batch | None:
+    batch = find_by_name(store, name_or_id)
+    if batch is not None or not store.is_version_at_least(STATE_MACHINE_V9):
+        return batch
+    try:
+        return find_by_id(store, ids.parse_job_id(name_or_id))
+    except BadArgument:
+        return None
+
+
 def look_up_open_batch_ids_by_name(store: Store, items: Sequence[dict[str, Any]]) -> dict[str, int] | Rejection:
     """Map the batch names in submitted jobs to batch IDs, or return a rejection if a batch is missing or closed."""
     named = [(position, item["batch"]) for position, item in enumerate(items) if "batch" in item]
-    existing = {name: find_by_name(store, name) for name in dict.fromkeys(name for _, name in named)}
+    existing = {name: _find_by_name_or_id(store, name) for name in dict.fromkeys(name for _, name in named)}
     batch_ids = {name: batch.id for name, batch in existing.items() if batch and batch.closed_ms is None}
     if len(batch_ids) == len(existing):
         return batch_ids
@@ -172,7 +189,7 @@ def delete_batch_if_expired(store: Store, batch: Batch, *, is_needed: bool) -> N
     if store.now_ms < batch.finished_ms + BATCH_RETENTION_MS:
         store.set_timer_to_update_dependents(batch.id, batch.finished_ms + BATCH_RETENTION_MS)
         return
-    _delete_batch(store, batch.id, batch.name)
+    _delete_batch(store, batch)
 
 
 def _evict_oldest_batch(store: Store) -> bool:
@@ -180,14 +197,19 @@ def _evict_oldest_batch(store: Store) -> bool:
     row = store.read(OLDEST_DELETABLE_BATCH_SQL).fetchone()
     if row is None:
         return False
-    _delete_batch(store, *row)
+    _delete_batch(store, Batch._make(row))
     return True
 
 
-def _delete_batch(store: Store, batch_id: int, name: str) -> None:
-    store.write_rows("batch gone", [(batch_id,)])
+def _delete_batch(store: Store, batch: Batch) -> None:
+    if batch.linked:
+        status = choose_outcome_status(store, has_failed=bool(batch.unsuccessful_count))
+        if batch.succeeded and batch.unsuccessful_count:
+            status = DEPENDENCY_STATUS_PARTLY_SUCCEEDED
+        record_outcome_before_deletion(store, batch.id, status)
+    store.write_rows("batch gone", [(batch.id,)])
     store.batch_count -= 1
-    _log_batch_event(store, EVENT_BATCH_DELETED, name)
+    _log_batch_event(store, EVENT_BATCH_DELETED, batch.name)
 
 
 def _write_job_counts(store: Store, old: Batch, new: Batch) -> Batch:

@@ -11,25 +11,29 @@ from glassraft.jobqueue import ids
 from glassraft.jobqueue.machine.jobs import bulk_operations
 from glassraft.jobqueue.machine.jobs.attempts import end_job_without_running
 from glassraft.jobqueue.machine.jobs.debounce import SUPERSEDED_MESSAGE
-from glassraft.jobqueue.machine.jobs.retry import retry_job
+from glassraft.jobqueue.machine.state_machine_versions import STATE_MACHINE_V9
 from glassraft.jobqueue.machine.store import Job, Store
-from glassraft.jobqueue.machine.workflows import dependencies, job_batches
+from glassraft.jobqueue.machine.workflows import dependencies, job_batches, restoration
 from glassraft.jobqueue.machine.workflows.dependencies import (
     DEPENDENCY_FAILURE_POLICY_RUN,
-    DEPENDENCY_STATUS_AWAITS_ANY_OUTCOME,
-    DEPENDENCY_STATUS_CAUSED_CANCEL,
-    DEPENDENCY_STATUS_PENDING,
-    DEPENDENCY_STATUS_RESOLVED,
+    DEPENDENT_JOBS_SQL,
     is_dependency_change_budget_spent,
 )
 from glassraft.jobqueue.machine.workflows.job_batches import Batch
-from glassraft.jobqueue.states import CANCELLED, DEAD, FINISHED_STATES, READY, RUNNING, SCHEDULED, SUCCEEDED, WAITING
+from glassraft.jobqueue.machine.workflows.link_statuses import (
+    DEPENDENCY_STATUS_AWAITS_ANY_OUTCOME,
+    DEPENDENCY_STATUS_FAILED,
+    DEPENDENCY_STATUS_PENDING,
+    REOPENABLE_STATUSES,
+    choose_outcome_status,
+)
+from glassraft.jobqueue.states import CANCELLED, FINISHED_STATES, READY, RUNNING, SCHEDULED, SUCCEEDED, WAITING
 
 SELECT_PINNED_DEPENDENCIES_SQL: Final = (
     "SELECT after FROM dependencies INDEXED BY dependencies_holding WHERE job = ? AND held = 1 ORDER BY after LIMIT ?"
 )
-DEPENDENT_JOBS_SQL: Final = (
-    "SELECT job FROM dependencies INDEXED BY dependencies_by_status WHERE after = ? AND status = ? ORDER BY job LIMIT ?"
+HAS_REOPENABLE_LINK_SQL: Final = (
+    "SELECT 1 FROM dependencies INDEXED BY dependencies_of_jobs WHERE job = ? AND status IN (?, ?) LIMIT 1"
 )
 
 
@@ -75,13 +79,18 @@ def _update_job_dependents(store: Store, job: Job, budget: int) -> int:
         for (dependent_id,) in store.read(
             DEPENDENT_JOBS_SQL, (job_id, DEPENDENCY_STATUS_PENDING, budget - used)
         ).fetchall():
+            if _must_defer_outcomes(store):
+                return budget
             store.write_rows(
                 "dependency counted", [(_propagate_job_outcome(store, job, dependent_id), job_id, dependent_id)]
             )
             used += 1
-    if job.brings_back and job.state not in (DEAD, CANCELLED):
-        used += _retry_cancelled_dependents(store, job_id, budget - used)
-    return used
+    return used + restoration.reopen_links(store, job, budget - used)
+
+
+def _must_defer_outcomes(store: Store) -> bool:
+    """Return whether further outcomes must wait for the next command, because each can reset all links of a job."""
+    return store.is_version_at_least(STATE_MACHINE_V9) and is_dependency_change_budget_spent(store)
 
 
 def _update_job_batch_dependents(store: Store, batch: Batch, budget: int) -> int:
@@ -99,13 +108,14 @@ def _update_job_batch_dependents(store: Store, batch: Batch, budget: int) -> int
     )
     for pending in statuses:
         for (dependent_id,) in store.read(DEPENDENT_JOBS_SQL, (batch.id, pending, budget - used)).fetchall():
+            if _must_defer_outcomes(store):
+                return budget
             status = _propagate_job_batch_outcome(
                 store, batch, dependent_id, runs_anyway=pending == DEPENDENCY_STATUS_AWAITS_ANY_OUTCOME
             )
             store.write_rows("dependency counted", [(status, batch.id, dependent_id)])
             used += 1
-    if batch.brings_back and not batch.unsuccessful_count:
-        used += _retry_cancelled_dependents(store, batch.id, budget - used)
+    used += restoration.reopen_links(store, batch, budget - used)
     is_needed = dependencies.has_unfinished_dependents(store, batch)
     if not is_needed:
         used += _release_batch_results(store, batch.id, budget - used)
@@ -121,17 +131,6 @@ def _release_batch_results(store: Store, batch_id: int, budget: int) -> int:
         _allow_dependency_deletion(store, job_id, batch_id)
     store.write_rows("dependency gone", [(job_id, batch_id) for (job_id,) in kept])
     return len(kept)
-
-
-def _retry_cancelled_dependents(store: Store, dependency_id: int, budget: int) -> int:
-    """Retry the jobs that a failed dependency had cancelled. Return their number, or `budget` if more remain."""
-    cancelled = store.read(DEPENDENT_JOBS_SQL, (dependency_id, DEPENDENCY_STATUS_CAUSED_CANCEL, budget)).fetchall()
-    for (dependent_id,) in cancelled:
-        if is_dependency_change_budget_spent(store):
-            return budget
-        store.write_rows("dependency counted", [(DEPENDENCY_STATUS_RESOLVED, dependency_id, dependent_id)])
-        _retry_dependent(store, dependent_id)
-    return len(cancelled)
 
 
 def _allow_dependency_deletion(store: Store, dependency_id: int, dependent_id: int) -> None:
@@ -160,55 +159,62 @@ def _holds_results(store: Store, batch: Batch) -> bool:
 
 def _propagate_job_outcome(store: Store, job: Job, dependent_id: int) -> int:
     """Unblock or cancel one job that depends on a finished job, and return the dependency's new status."""
+    has_failed = job.state != SUCCEEDED
     dependent = store.job(dependent_id)
-    if dependent is None or dependent.state != WAITING:
-        return DEPENDENCY_STATUS_RESOLVED
-    if store.rules.failure_cancels_dependent(
-        job.state != SUCCEEDED, dependent.on_dependency == DEPENDENCY_FAILURE_POLICY_RUN
-    ):
-        return _cancel_dependent(
-            store, dependent, f"job {ids.format_job_id(job.id)}, which it comes after, is {job.state}"
-        )
-    return _satisfy_dependency(store, dependent)
+    if dependent is not None and dependent.state == WAITING:
+        if store.rules.failure_cancels_dependent(has_failed, dependent.on_dependency == DEPENDENCY_FAILURE_POLICY_RUN):
+            return _cancel_dependent(
+                store, dependent, f"job {ids.format_job_id(job.id)}, which it comes after, is {job.state}"
+            )
+        _satisfy_dependency(store, dependent)
+    return choose_outcome_status(store, has_failed=has_failed)
 
 
 def _propagate_job_batch_outcome(store: Store, batch: Batch, dependent_id: int, *, runs_anyway: bool) -> int:
     """Unblock or cancel one job that depends on a finished or failed job batch. Return the dependency's new status."""
+    has_failed = bool(batch.unsuccessful_count)
     dependent = store.job(dependent_id)
-    if dependent is None or dependent.state != WAITING:
-        return DEPENDENCY_STATUS_RESOLVED
-    if store.rules.failure_cancels_dependent(bool(batch.unsuccessful_count), runs_anyway):
-        return _cancel_dependent(
-            store, dependent, f"a job of batch {batch.name!r}, which it comes after, is dead or cancelled"
-        )
-    return _satisfy_dependency(store, dependent)
+    if dependent is not None and dependent.state == WAITING:
+        if store.rules.failure_cancels_dependent(has_failed, runs_anyway):
+            return _cancel_dependent(
+                store, dependent, f"a job of batch {batch.name!r}, which it comes after, is dead or cancelled"
+            )
+        _satisfy_dependency(store, dependent)
+    return choose_outcome_status(store, has_failed=has_failed)
 
 
 def _cancel_dependent(store: Store, dependent: Job, error: str) -> int:
     end_job_without_running(store, dependent, "dependency_ended", CANCELLED, error)
-    return DEPENDENCY_STATUS_CAUSED_CANCEL
+    return DEPENDENCY_STATUS_FAILED
 
 
-def _satisfy_dependency(store: Store, dependent: Job) -> int:
+def _satisfy_dependency(store: Store, dependent: Job) -> None:
     """Count one of a job's dependencies as satisfied, and unblock the job if it was the last."""
     if store.rules.has_more_dependencies(dependent.waits_for):
         store.write_rows("job waits for", [(dependent.waits_for - 1, dependent.id)])
+    elif retried_count := _recheck_failed_dependencies(store, dependent):
+        store.write_rows("job waits for", [(retried_count, dependent.id)])
     else:
         _unblock_job(store, dependent)
-    return DEPENDENCY_STATUS_RESOLVED
+
+
+def _recheck_failed_dependencies(store: Store, job: Job) -> int:
+    """Make a job wait for the failed dependencies that are running again, and return their number.
+
+    restoration.py has not reopened such a link if its timer is still due, or if only part of a batch was retried.
+    """
+    if not store.is_version_at_least(STATE_MACHINE_V9):
+        return 0
+    if store.read(HAS_REOPENABLE_LINK_SQL, (job.id, *REOPENABLE_STATUSES)).fetchone() is None:
+        return 0
+    return dependencies.reset_dependencies_for_retry(store, job)
 
 
 def _unblock_job(store: Store, job: Job) -> None:
-    """Make a job ready or scheduled after its last dependency has finished. Its delay starts at this point."""
-    at_ms = max(job.at_ms, store.now_ms) if job.delay_ms is None else store.now_ms + job.delay_ms
+    """Make a job ready or scheduled after its last dependency has finished."""
+    at_ms = dependencies.compute_start_time_ms(store, job)
     after = SCHEDULED if at_ms > store.now_ms else READY
     [n] = store.record_job_state_transition([job], "dependencies_done", after)
     store.write_rows("job waits no more", [(after, at_ms, n, job.id)])
     if after == SCHEDULED:
         store.add_job_start_timers([(at_ms, job.id)])
-
-
-def _retry_dependent(store: Store, dependent_id: int) -> None:
-    dependent = store.job(dependent_id)
-    if dependent is not None and dependent.state == CANCELLED:
-        retry_job(store, dependent, None, dependents=True)

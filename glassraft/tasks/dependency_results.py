@@ -1,0 +1,85 @@
+"""Fetching the results of a job's dependencies, so that partial results are never mistaken for complete ones."""
+
+import logging
+from collections.abc import Callable, Sequence
+from functools import partial
+from typing import TYPE_CHECKING, Any, TypeVar
+
+from glassraft.errors import ResultsGone
+from glassraft.jobqueue.states import SUCCEEDED
+from glassraft.rpc.xmlrpc_faults import Fault
+from glassraft.tasks.typed_calls import decode_job_result
+
+if TYPE_CHECKING:
+    from glassraft.client.client import JobQueue
+
+T = TypeVar("T")
+
+LOGGER = logging.getLogger("glassraft.worker")
+
+
+def fetch_dependency_results(dependencies: Sequence[str], queue: "JobQueue", dependent: str = "") -> dict[str, Any]:
+    """Return, by job ID, the results of the succeeded jobs among the given jobs and batches.
+
+    Raise `ResultsGone` if such a job has been deleted. `dependent` is the ID of the job whose links record that.
+    """
+    finished = _call_unless_not_found(partial(queue.wait, dependencies, 0.0))
+    if finished is None:  # At least one ID is a batch or has been deleted, so fetch them one by one.
+        finished = {}
+        deleted = []
+        for id in dependencies:
+            if (outcome := _call_unless_not_found(partial(queue.wait, [id], 0.0))) is not None:
+                finished.update(outcome)
+            elif batch := _call_unless_not_found(partial(queue.get_batch, id)):
+                finished.update(queue.wait(_list_succeeded_jobs(id, batch["counts"][SUCCEEDED], queue), 0.0))
+            else:
+                deleted.append(id)
+        if deleted:
+            _check_deleted_dependencies(deleted, dependent, queue)
+    return {id: decode_job_result(queue, outcome) for id, outcome in finished.items() if "result" in outcome}
+
+
+def _check_deleted_dependencies(deleted: Sequence[str], dependent: str, queue: "JobQueue") -> None:
+    """Raise `ResultsGone` if a deleted dependency had a result, and log a warning if that is unknown."""
+    details = _call_unless_not_found(partial(queue.get, dependent)) if dependent else None
+    outcomes = details.get("deleted_dependencies", {}) if details else {}
+    if gone := [id for id in deleted if id in outcomes and outcomes[id] != "failed"]:
+        raise ResultsGone(
+            f"the results of {_describe_dependencies(gone)} were pruned or purged. Submit the workflow again, and "
+            "increase the retention period or have the jobs store their results elsewhere"
+        )
+    if unknown := [id for id in deleted if id not in outcomes]:
+        message = "job %s: results() omits the deleted %s, which may have succeeded"
+        LOGGER.warning(message, dependent, _describe_dependencies(unknown))
+
+
+def _describe_dependencies(ids: Sequence[str]) -> str:
+    return f"dependency {ids[0]}" + (f" and {len(ids) - 1:,} more" if len(ids) > 1 else "")
+
+
+def _list_succeeded_jobs(batch: str, succeeded: int, queue: "JobQueue") -> list[str]:
+    """Return the IDs of a batch's succeeded jobs in submission order, or raise `ResultsGone` if any is missing."""
+    jobs: list[str] = []
+    after = ""
+    while True:
+        page = queue.list(batch=batch, state=SUCCEEDED, limit=1_000, after=after)
+        jobs += [job["id"] for job in page["jobs"]]
+        after = page["next"]
+        if not after:
+            break
+    if len(jobs) < succeeded:
+        raise ResultsGone(
+            f"the results of batch {batch} are incomplete: {len(jobs):,} of its {succeeded:,} succeeded jobs remain, "
+            "and the others were pruned. Increase kept_succeeded or the retention period, "
+            "or have the jobs store their results elsewhere"
+        )
+    return jobs[::-1]
+
+
+def _call_unless_not_found(call: Callable[[], T]) -> T | None:
+    try:
+        return call()
+    except Fault as error:
+        if error.name != "not_found":
+            raise
+        return None
