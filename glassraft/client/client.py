@@ -300,7 +300,7 @@ class JobQueue(WaitMixin, BulkOperationsMixin, WorkerApiMixin):
         - `retention`: Duration, from 10 minutes to 10 years, for which the finished job is kept. Default: the
           cluster's settings, normally 7 days if the job succeeded and 30 days otherwise.
         - `tags`: Up to 20 names by which filters can find the job.
-        - `batch`: Name of an open batch to add the job to.
+        - `batch`: Name or ID of an open batch to add the job to.
         - `on_dead`: A task, task name or job spec that is submitted if this job dies. It receives the dead job's
           ID before its own arguments, and cannot use `after`, `on_dependency`, `batch` or `on_dead`.
         - `trace`: Trace context in which the task runs, as a mapping of strings of up to 1,024 characters of

@@ -121,7 +121,7 @@ class QueueReadRpcHandlers:
         - If running: `token`, `worker`, `lease_until_ms`, `cancel_requested_ms`
         - If succeeded: `result`
         - If applicable: `after` (IDs), `waits_for` (how many remain), `deadline_ms`, `fraction`, `note`, `error`,
-          `finished_ms`, `prune_ms` (earliest removal)
+          `finished_ms`, `prune_ms` (earliest removal), `deleted_dependencies` (their outcomes by ID)
 
         `history` holds the last 50 events. Each is `{"n", "ms", "event", "from", "to"}`, with `attempt`, `token`,
         `worker`, `error` and `traceback` if applicable.

@@ -75,11 +75,14 @@ STATE_MACHINE_V8: Final = 8
 STATE_MACHINE_V9: Final = 9
 """State machine version 9, which differs from version 8 as follows:
 
-- A link records whether its dependency succeeded or failed (workflows/dependencies.py).
+- A link records whether its dependency succeeded or failed (workflows/link_statuses.py).
 - A job is restored only once none of its dependencies is failed, and keeps its start time (workflows/restoration.py).
 - Cancelling a job that a dependency has already cancelled prevents its restoration.
 - A waiting job also waits for a failed dependency that is retried.
 - A Retry handles each listed job after the listed jobs on which it depends (workflows/retry_order.py).
+- A submitted job or a CloseBatch can refer to a batch by its ID.
+- A bulk operation stores the version at which it began, which decides what its filter matches.
+- A text filter ignores parts of JSON escapes, and also matches errors as displayed (commands/text_conditions.py).
 """
 
 LATEST_STATE_MACHINE_VERSION: Final = STATE_MACHINE_V9

@@ -354,3 +354,24 @@ def test_batch_counts_match_job_scan_after_random_operations(steps: list[tuple[s
                 assert found["counts"] == {state: states.count(state) for state in STATES}
                 is_finished = not found["is_open"] and all(state in FINISHED_STATES for state in states)
                 assert found["is_finished"] == is_finished == ("finished_ms" in found)
+
+
+def test_id_of_a_named_batch_is_accepted_from_version_9(queue: QueueDriver) -> None:
+    queue.set_version(8)
+    batch = open_batch(queue)
+    submission = commands.check_submit_jobs_command([{"task": "t", "batch": name} for name in (batch, "b")])
+    closing = commands.check_close_job_batch_command(batch)
+    assert expect_rejection(queue, "Submit", submission).code_name == "not_found"
+    assert expect_rejection(queue, "CloseBatch", closing).code_name == "not_found"
+    queue.set_version(9)
+    queue.execute("Submit", submission)
+    assert close_batch(queue, batch) == {"ready": 2}
+    assert expect_rejection(queue, "Submit", submission).code_name == "batch_closed"
+
+
+def test_name_of_a_batch_takes_precedence_over_the_id_of_another(queue: QueueDriver) -> None:
+    name = open_batch(queue)
+    open_batch(queue, name)
+    queue.submit(batch=name)
+    assert close_batch(queue, name) == {"ready": 1}
+    assert batch_counts(queue, "b") == {}
