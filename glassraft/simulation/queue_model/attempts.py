@@ -30,6 +30,7 @@ from glassraft.simulation.queue_model.job import Job
 from glassraft.simulation.queue_model.submit import (
     DEPENDENCY_STATUS_PENDING,
     DEPENDENCY_STATUS_PENDING_MAY_FAIL,
+    DEPENDENCY_STATUS_SUCCEEDED,
     JobSubmissionModel,
     SubmittedJobSpec,
     status_of_outcome,
@@ -396,19 +397,23 @@ class JobExecutionModel(JobSubmissionModel):
             self.active_dependencies.add((dependency, job.number))
         self.dependencies_changed += len(job.dependencies)
 
-    def has_failed(self, dependency: int) -> bool:
-        """Return True if a job or batch has failed, or had failed when it was deleted."""
+    def has_dependency_failed(self, job: Job, dependency: int) -> bool:
+        """Return True if a job or batch on which `job` depends has failed, or had failed when it was deleted."""
         if dependency in self.jobs:
             return self.jobs[dependency].state in (DEAD, CANCELLED)
         self.update_batch_statuses()
-        return self.batch_has_failure(dependency) if dependency in self.batches else dependency in self.deleted_failures
+        if dependency in self.batches:
+            return self.batch_has_failure(dependency)
+        return job.dependencies[dependency] != DEPENDENCY_STATUS_SUCCEEDED
 
     def dependency_status_on_retry(self, job: Job, dependency: int) -> int:
         """Return the status of one dependency of a retried job, which does not wait for one that has already failed."""
-        outcome = status_of_outcome(self.has_failed(dependency))
+        outcome = status_of_outcome(self.has_dependency_failed(job, dependency))
         if dependency in self.jobs:
             return outcome if self.jobs[dependency].is_finished else DEPENDENCY_STATUS_PENDING
-        if dependency not in self.batches or self.is_batch_finished(dependency):
+        if dependency not in self.batches:
+            return job.dependencies[dependency]
+        if self.is_batch_finished(dependency):
             return outcome
         runs_anyway = self.batch_has_failure(dependency) or job.options.get("on_dependency") == "run"
         return DEPENDENCY_STATUS_PENDING_MAY_FAIL if runs_anyway else DEPENDENCY_STATUS_PENDING
@@ -453,18 +458,16 @@ class JobExecutionModel(JobSubmissionModel):
             del self.key_holders[queue_key]
         if job.batch in self.batches:
             self.batches[job.batch].removed_states.append(job.state)
-        self.record_outcome_before_deletion(job.number, has_failed=job.state != SUCCEEDED)
+        self.record_outcome_before_deletion(job.number, status_of_outcome(job.state != SUCCEEDED))
         job.state = STATE_OF_NONEXISTENT_JOB
         del self.jobs[job.number]
 
-    def record_outcome_before_deletion(self, dependency: int, *, has_failed: bool) -> None:
+    def record_outcome_before_deletion(self, dependency: int, status: int) -> None:
         if dependency not in self.ids_in_dependencies:
             return
-        if has_failed:
-            self.deleted_failures.add(dependency)
         for job in self.jobs.values():
             if dependency in job.dependencies:
-                job.dependencies[dependency] = status_of_outcome(has_failed)
+                job.dependencies[dependency] = status
 
 
 def _backoff_ms(job: Job) -> int:

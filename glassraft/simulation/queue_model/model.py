@@ -21,7 +21,7 @@ from glassraft.jobqueue.machine import schedules, sessions
 from glassraft.jobqueue.machine.jobs import bulk_operations
 from glassraft.jobqueue.machine.state_machine import EntryApplyResult
 from glassraft.jobqueue.machine.state_machine_versions import LATEST_STATE_MACHINE_VERSION
-from glassraft.jobqueue.states import READY, RUNNING, STATES
+from glassraft.jobqueue.states import CANCELLED, DEAD, READY, RUNNING, STATES
 from glassraft.jobqueue.validators import HOUR_MS
 from glassraft.simulation.queue_model.job import Job
 from glassraft.simulation.queue_model.submit import ExpectedResponse, JobBatch
@@ -247,7 +247,8 @@ class QueueModel(JobTimerAndCleanupModel):
 
     def _order_for_retry(self, numbers: set[int]) -> list[int]:
         """Return the IDs oldest first, but each after the failed ones among them on which it depends."""
-        failed = {number: self.jobs[number] for number in sorted(numbers & self.jobs.keys()) if self.has_failed(number)}
+        listed = [self.jobs[number] for number in sorted(numbers & self.jobs.keys())]
+        failed = {job.number: job for job in listed if job.state in (DEAD, CANCELLED)}
         order: list[int] = []
 
         def visit(number: int) -> None:

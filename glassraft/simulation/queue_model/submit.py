@@ -12,10 +12,12 @@ from glassraft.simulation.queue_model.job import Job
 from glassraft.simulation.queue_model.limits import QueueLimits
 
 DEPENDENCY_STATUS_PENDING: Final = 0
-DEPENDENCY_STATUS_RESOLVED: Final = 1
 DEPENDENCY_STATUS_FAILED: Final = 2
 DEPENDENCY_STATUS_PENDING_MAY_FAIL: Final = 3
 """Status of a dependency on an unfinished job batch, if the dependent job runs even when jobs of the batch fail."""
+DEPENDENCY_STATUS_SUCCEEDED: Final = 4
+DEPENDENCY_STATUS_PARTLY_SUCCEEDED: Final = 5
+"""Status of a dependency on a deleted job batch that had both succeeded and failed jobs."""
 
 SubmittedJobSpec: TypeAlias = Mapping[str, Any]
 
@@ -56,8 +58,6 @@ class JobSubmissionModel:
         """For each (queue, uniqueness key): the job that has the key, and the key's expiry once the job finishes."""
         self.active_dependencies: set[tuple[int, int]] = set()
         """The (prerequisite, dependent job) ID pairs whose dependent job is unfinished or has only just finished."""
-        self.deleted_failures: set[int] = set()
-        """IDs of the jobs and job batches with dependents that had failed when they were deleted."""
         self.ids_in_dependencies: set[int] = set()
         """IDs of all jobs and job batches that have ever been on either side of a dependency."""
         self.cascade_timers: set[tuple[int, int]] = set()
@@ -319,7 +319,7 @@ class JobSubmissionModel:
 
 
 def status_of_outcome(has_failed: bool) -> int:
-    return DEPENDENCY_STATUS_FAILED if has_failed else DEPENDENCY_STATUS_RESOLVED
+    return DEPENDENCY_STATUS_FAILED if has_failed else DEPENDENCY_STATUS_SUCCEEDED
 
 
 def _is_debounced(item: SubmittedJobSpec) -> bool:

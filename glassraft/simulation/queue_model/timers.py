@@ -29,6 +29,7 @@ from glassraft.simulation.queue_model.attempts import JobExecutionModel
 from glassraft.simulation.queue_model.job import Job
 from glassraft.simulation.queue_model.submit import (
     DEPENDENCY_STATUS_FAILED,
+    DEPENDENCY_STATUS_PARTLY_SUCCEEDED,
     DEPENDENCY_STATUS_PENDING,
     DEPENDENCY_STATUS_PENDING_MAY_FAIL,
     JobBatch,
@@ -201,12 +202,13 @@ class JobTimerAndCleanupModel(JobExecutionModel):
 
     def _restore_unless_blocked(self, job: Job) -> None:
         self.update_batch_statuses()
+        failed = [number for number in job.dependencies if self.has_dependency_failed(job, number)]
         for number, status in job.dependencies.items():
             dependency = self.jobs.get(number) or self.batches.get(number)
-            is_recorded = status == DEPENDENCY_STATUS_FAILED
-            if is_recorded and (dependency is None or self.has_failed(number) or dependency.revives_dependents):
+            is_recorded = status in (DEPENDENCY_STATUS_FAILED, DEPENDENCY_STATUS_PARTLY_SUCCEEDED)
+            if is_recorded and (number in failed or (dependency and dependency.revives_dependents)):
                 return
-        if failed := [number for number in job.dependencies if self.has_failed(number)]:
+        if failed:
             job.dependencies |= dict.fromkeys(failed, DEPENDENCY_STATUS_FAILED)
             self.dependencies_changed += len(job.dependencies)
         else:
@@ -238,7 +240,9 @@ class JobTimerAndCleanupModel(JobExecutionModel):
             if self.now_ms < finished_ms + job_batches.BATCH_RETENTION_MS:
                 self.cascade_timers.add((finished_ms + job_batches.BATCH_RETENTION_MS, number))
             else:
-                self.record_outcome_before_deletion(number, has_failed=has_failed)
+                is_mixed = has_failed and SUCCEEDED in batch.removed_states
+                status = DEPENDENCY_STATUS_PARTLY_SUCCEEDED if is_mixed else status_of_outcome(has_failed)
+                self.record_outcome_before_deletion(number, status)
                 del self.batches[number]
         return used
 
