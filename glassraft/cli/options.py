@@ -86,7 +86,7 @@ class OneLineErrorParser(argparse.ArgumentParser):
             # The user may mean the job's timeout or the client's, so neither is a safe guess.
             self.error(
                 f"--timeout must follow the command: {parsed.command.prog} --timeout ... "
-                "(use --patience to limit the wait for a leader)"
+                "(use --patience to limit each request)"
             )
         return parsed
 

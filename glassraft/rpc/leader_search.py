@@ -327,7 +327,7 @@ class LeaderSearch:
         """Return why a call failed although a majority is running."""
         if slow_nodes := self._slow_nodes.intersection(reachable):
             address = host_port.format_address(*self._known_nodes.nodes[min(slow_nodes)])
-            return f"timed out: {summary}, but {address} needs longer than timeout_s or --patience allows"
+            return f"timed out: {summary}, but the request to {address} needs longer than the client's timeout"
         named_leaders = {leader for leader in self._named_leaders.values() if leader is not None}
         if unreachable_leaders := named_leaders.difference(reachable):
             address = host_port.format_address(*self._known_nodes.nodes[min(unreachable_leaders)])

@@ -76,7 +76,7 @@ def test_error_names_running_leader_that_needed_more_time() -> None:
     search.on_no_response(0, 15.0, "timed out", sent=True, timed_out=True)
     error = search.diagnose_failure(lambda node: True)
     assert isinstance(error, OutcomeUnknown)
-    assert "timed out: 3 of 3 nodes reachable, but 127.0.0.1:7401 needs longer than timeout_s" in str(error)
+    assert "timed out: 3 of 3 nodes reachable, but the request to 127.0.0.1:7401 needs longer" in str(error)
 
 
 def test_error_names_leader_that_only_the_client_cannot_reach() -> None:
