@@ -83,7 +83,8 @@ def parse_arguments(arguments: list[str] | None = None) -> argparse.Namespace:
         "--broken",
         choices=["all", *MUTANTS],
         metavar="NAME",
-        help="break a rule (a file name in lessons/rules without .txt, or all) and count the seeds needed to detect it",
+        help="break a rule (a file name in lessons/rules without .txt, or all) and count the seeds needed to detect "
+        "it; with --seed, --play or --exhaustive: break one rule in that run",
     )
     parser.add_argument(
         "--tries",
@@ -116,13 +117,16 @@ def parse_arguments(arguments: list[str] | None = None) -> argparse.Namespace:
     for name, value in vars(given).items():
         if value is not None and name not in used:
             print(f"warning: --{name.replace('_', '-')} has no effect {mode}", file=sys.stderr)
+    if options.broken == "all" and (options.play is not None or options.exhaustive):
+        print(f"warning: --broken all has no effect {mode}: name one rule", file=sys.stderr)
+        options.broken = None
     return options
 
 
 def _mode_and_used_options(options: argparse.Namespace) -> tuple[str, set[str]]:
     """Return a phrase for the mode that `main` selects, and the names of the options that this mode reads."""
     if options.play is not None:
-        return "with --play", {"play", "record"}
+        return "with --play", {"play", "record", "broken"}
     if options.exhaustive:
         bounds = {"nodes", "terms", "entries", "crashes", "late", "most_states"}
         return "with --exhaustive", {"exhaustive", "by_messages", "broken", "jobs", *bounds}
@@ -171,12 +175,12 @@ def _prepare_event_log_directory(directory: Path) -> bool:
     return True
 
 
-def run_scenario_file(file: Path, record_dir: Path | None) -> int:
+def run_scenario_file(file: Path, record_dir: Path | None, broken_rule: str | None = None) -> int:
     """Run a scenario file and print its transcript. Return exit status 0, or 2 if it cannot be run."""
     if record_dir is not None and not _prepare_event_log_directory(record_dir):
         return 2
     try:
-        blocks = run_transcript(text_file_decoding.read_text(file), Scenario(record_dir))
+        blocks = run_transcript(text_file_decoding.read_text(file), Scenario(record_dir, broken_rule=broken_rule))
     except BadArgument as error:
         print(error, file=sys.stderr)
         return 2
@@ -267,7 +271,7 @@ def main(arguments: list[str] | None = None) -> int:
     run_kind = {"force_disk_faults": options.disk_faults, "real_workers": options.real_workers}
     if options.play is not None:
         handle_breakpoints()
-        return run_scenario_file(options.play, options.record)
+        return run_scenario_file(options.play, options.record, options.broken)
     if options.exhaustive:
         return exhaustive.run_exhaustive_search(options)
     if options.shortest is not None:

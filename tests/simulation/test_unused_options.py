@@ -18,7 +18,7 @@ from glassraft.simulation.__main__ import parse_arguments
         ("--shortest changes-before-its-first-commit", "--jobs=2"),
         ("--exhaustive --nodes 2 --terms 2 --entries 1 --crashes 1 --late 1", "--shortest=votes-twice"),
         ("--exhaustive --by-messages --most-states 9 --broken votes-twice --jobs 2", "--seed=1 --record=out"),
-        ("--play file --record out", "--broken=votes-twice --exhaustive --seed=1"),
+        ("--play file --record out --broken votes-twice", "--exhaustive --seed=1"),
     ],
 )
 def test_only_options_without_effect_cause_warnings(used: str, unused: str, capsys: pytest.CaptureFixture[str]) -> None:

@@ -11,6 +11,7 @@ scripts were written manually and reduced until no line could be removed.
 """
 
 import argparse
+import sys
 from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Final
@@ -83,12 +84,16 @@ def add_model_checker_options(parser: argparse.ArgumentParser) -> None:
 def run_exhaustive_search(options: argparse.Namespace) -> int:
     """Run `--exhaustive` and return the exit status: 1 for a violation, 3 if the search stopped early, else 0."""
     bounds = SearchBounds(options.nodes, options.terms, options.entries, options.crashes, options.late)
-    result = search(
-        SearchParameters(bounds, options.broken or "", options.by_messages), options.jobs, options.most_states
-    )
+    rule = options.broken or ""
+    if rule and rule not in SEARCH_BOUNDS_BY_MUTANT:
+        print(f"warning: --broken {rule} is outside the model, so expect no violation", file=sys.stderr)
+    result = search(SearchParameters(bounds, rule, options.by_messages), options.jobs, options.most_states)
     print(format_search_result(result))
     if result.violation:
         return 1
+    if rule:
+        limit = "this search's bounds" if rule in SEARCH_BOUNDS_BY_MUTANT else "the model"
+        print(f"The rule is still needed, in runs outside {limit}: python -m glassraft.simulation --shortest {rule}")
     return 0 if result.is_complete else 3
 
 

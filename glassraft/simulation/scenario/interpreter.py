@@ -98,11 +98,15 @@ class Scenario:
     The transcript shows a message's term only if it differs from the receiver's, and the leader's commit index
     only if it exceeds the receiver's. If `record` is a directory, the nodes write event files there, as real
     nodes do. If `student_server` is given, the nodes run that class, and commands beyond Figure 2 are rejected.
+    If `broken_rule` is given, it replaces the `broken` option of every cluster.
     """
 
-    def __init__(self, record: Path | None = None, student_server: type[Server] | None = None) -> None:
+    def __init__(
+        self, record: Path | None = None, student_server: type[Server] | None = None, *, broken_rule: str | None = None
+    ) -> None:
         self.record = record
         self.student_server = student_server
+        self.broken_rule = broken_rule
         self.lines: list[str] = []
         self.is_quiet = False
         self.shown: set[int] = set()

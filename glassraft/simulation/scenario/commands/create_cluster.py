@@ -74,6 +74,8 @@ def create_cluster(scenario: "Scenario", args: list[str]) -> None:
     for key in cluster_options:
         if key not in OVERRIDABLE_CONSTANTS:
             parse_choice(key, (*NON_RAFT_CLUSTER_OPTIONS, *RAFT_SETTINGS_BY_OPTION), "cluster option")
+    if scenario.broken_rule is not None:
+        cluster_options["broken"] = scenario.broken_rule
     scenario.take_up(
         partial(
             ScenarioWorld,
