@@ -83,13 +83,19 @@ class FaultChangeDescriber:
     def __init__(self) -> None:
         self._described_faults: dict[tuple[int, int], LinkFault] = {}
 
+    def forget(self, id: int) -> None:
+        """Forget what was described about a node's links, because they may have changed without an event."""
+        self._described_faults = {
+            direction: fault for direction, fault in self._described_faults.items() if id not in direction
+        }
+
     def describe(self, id: int, before: FaultsByDirection, after: FaultsByDirection) -> LinksChanged | None:
         """Describe how the network faults around node `id` changed, or return None if that was already described."""
         current = {direction: after.get(direction, NO_LINK_FAULT) for direction in {*before, *after}}
         peers = {
             peer
             for direction in current
-            if current[direction] != self._described_faults.get(direction, NO_LINK_FAULT)
+            if current[direction] != self._described_faults.get(direction, before.get(direction, NO_LINK_FAULT))
             for peer in direction
             if peer != id
         }

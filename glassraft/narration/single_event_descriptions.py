@@ -74,6 +74,8 @@ class EventDescriber:
     @_DESCRIBERS.register
     def _describe_node_start(self, event: records.Start, node: ReplayedNode) -> NodeRecord | None:
         self._failed_elections[node.id] = FailedElections(node.id, STARTUP_GRACE_S)
+        if not event.is_simulated:  # A real node loses its injected faults, but the simulated network keeps them.
+            self._link_describer.forget(node.id)
         if node.is_restart_for_repair(event):
             return None
         is_restart = event.seq > EVENT_SEQ_THRESHOLD_FOR_RESTART
@@ -150,8 +152,10 @@ class EventDescriber:
         return elections.begin_next(event.mono, event.needed)
 
     @_DESCRIBERS.register
-    def _restart_election_count(self, event: records.State | EventsMissed, node: ReplayedNode) -> None:
+    def _forget_history_at_gap(self, event: records.State | EventsMissed, node: ReplayedNode) -> None:
         """Forget the failed elections at a gap, and at each `state` event, where a filter may begin one."""
+        if isinstance(event, EventsMissed):  # The gap may also hide a change to the node's links.
+            self._link_describer.forget(node.id)
         if elections := self._failed_elections.get(node.id):
             self._failed_elections[node.id] = FailedElections(node.id, elections.grace_s)
 

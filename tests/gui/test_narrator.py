@@ -151,6 +151,25 @@ def test_cut_link_is_reported_only_by_first_endpoint() -> None:
     assert node_sentences(script, 1)[1:] == []
 
 
+def test_partition_is_reported_again_after_a_restart() -> None:
+    script = EventScript()
+    for _ in range(2):
+        script.start(*MEMBERS)
+        script.write(1, "links", cut=[2])
+        script.write(2, "links", cut=[1])
+    assert node_sentences(script, 1).count(("is partitioned from n2", "")) == 2
+    assert ("is partitioned from n1", "") not in node_sentences(script, 2)
+
+
+def test_reconnection_is_reported_after_the_peer_restarted() -> None:
+    script = EventScript()
+    script.start(*MEMBERS)
+    script.write(1, "links", cut=[2])
+    script.start(2)
+    script.write(1, "links", cut=[])
+    assert node_sentences(script, 1)[-1] == ("is reconnected to n2", "")
+
+
 def test_link_delay_and_loss_are_reported_once() -> None:
     script = EventScript()
     script.start(*MEMBERS)
