@@ -212,9 +212,22 @@ def test_namesakes_stay_separate(tmp_path):
     assert [each.name for each in find_submissions(tmp_path)[0]] == ["a_7", "a_8"]
 
 
+def test_names_that_share_an_id_do_not_spoil_a_download(tmp_path):
+    names = ["a_7_1_x.py", "b_8_2_x.py", "c_9_3_x.py", "hw_2_1_d.py", "lab_2_2_e.py", "lab_2_3_f.py"]
+    write_files(tmp_path, dict.fromkeys(names, REFERENCE))
+    assert [each.import_id for each in find_submissions(tmp_path)[0]] == ["7", "8", "9", "", "", ""]
+
+
 @pytest.mark.parametrize("ending", [".py", "/my_raft.py"])
-def test_names_that_only_resemble_a_download_stay_separate(tmp_path, ending):
-    names = ["lab_3_1001_raft", "lab_3_1002_raft", "lab_4_1003_raft"]
+@pytest.mark.parametrize(
+    "names",
+    [
+        ["lab_3_1001_raft", "lab_3_1002_raft", "lab_4_1003_raft"],
+        ["hw_2_1005_d", "lab_2_1001_a", "lab_2_1002_b", "raft_2_1003_c"],
+        ["hw_2_1001_a", "lab_2_1002_b", "lab_3_1003_c"],
+    ],
+)
+def test_names_that_only_resemble_a_download_stay_separate(tmp_path, names, ending):
     write_files(tmp_path, {name + ending: REFERENCE for name in names})
     assert [each.name for each in find_submissions(tmp_path)[0]] == names
 

@@ -2,8 +2,8 @@
 
 import os
 import re
-from collections import defaultdict
-from collections.abc import Collection, Mapping
+from collections import Counter, defaultdict
+from collections.abc import Mapping
 from pathlib import Path
 from typing import Final, NamedTuple
 
@@ -20,6 +20,8 @@ MAX_SOURCE_BYTES: Final = 1 << 20
 MAX_FILES_NAMED: Final = 3
 
 _COMMENT_OR_DOCSTRING: Final = re.compile(rb'#.*|(?s:""".*?""")')
+
+_Downloads = dict[tuple[str, str], dict[Path, str]]
 
 
 class SubmittedFile(NamedTuple):
@@ -59,24 +61,27 @@ def find_submissions(directory: Path) -> tuple[list[SubmittedFile], list[Path]]:
     return sorted(submissions, key=lambda each: (each.name.casefold(), each)), sorted(others)
 
 
-def _group_downloads(paths: list[Path]) -> dict[tuple[str, str], dict[Path, str]]:
+def _group_downloads(paths: list[Path]) -> _Downloads:
     """Return the paths from Moodle or Canvas, with the students' own names for them, by student and import ID."""
     groups: defaultdict[tuple[str, str], dict[Path, str]] = defaultdict(dict)
     for path in paths:
         if parsed := parse_download_name(path.name):
             groups[parsed.student, parsed.import_id][path] = parsed.file
-    return groups if _is_download(groups.values()) else {}
+    return _drop_lookalikes(groups)
 
 
-def _is_download(groups: Collection[Mapping[Path, str]]) -> bool:
-    """Return False for a class whose names only resemble Canvas's, such as lab_3_1001_a.py and lab_3_1002_b.py.
+def _drop_lookalikes(groups: _Downloads) -> _Downloads:
+    """Remove the names that only resemble Canvas's, such as lab_3_1001_a.py, lab_3_1002_b.py and hw_3_1003_c.py.
 
-    Such names would give a student several solutions, which is the exception in a real download.
+    In a real download, students never share an ID, and few have several solutions. Unless most groups meet both
+    conditions, none is from Canvas.
     """
-    if any("_assignsubmission_" in path.name for own_names in groups for path in own_names):
-        return True
-    ambiguous = sum(len(_find_solutions(_expand_directories(own))) > 1 for own in groups if len(own) > 1)
-    return ambiguous < len(groups) / 2
+    if any("_assignsubmission_" in path.name for own in groups.values() for path in own):
+        return groups
+    students_by_id = Counter(id for _, id in groups if id)
+    unique = {(student, id): own for (student, id), own in groups.items() if students_by_id[id] <= 1}
+    plausible = sum(len(own) == 1 or len(_find_solutions(_expand_directories(own))) <= 1 for own in unique.values())
+    return unique if plausible > len(groups) / 2 else {}
 
 
 def _choose_solution(student: str, own_names: Mapping[Path, str], import_id: str = "") -> SubmittedFile:
