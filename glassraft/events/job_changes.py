@@ -23,6 +23,8 @@ FAILURE_CAUSES: Final = frozenset(("failed", "lease_expired", "timed_out"))
 
 _ATTEMPT_CAUSES: Final = FAILURE_CAUSES | {"taken", "completed"}
 
+_LEASE_EXPIRY_CAUSES: Final = frozenset(("lease_expired", "never_started"))
+
 _MoveRows = Sequence[tuple[int | str, JobState, JobState]]
 
 _get_states: Final = itemgetter(1, 2)
@@ -66,6 +68,16 @@ def decode_apply(event: records.Apply, *, last_changes: int | None = None) -> En
 def count_job_changes(event: records.Apply) -> JobChangeCounts:
     """Count the changes of an `apply` event. This is much cheaper than a record per job."""
     return Counter(map(_get_states, event.jobs))
+
+
+def find_expired_leases(event: records.Apply) -> dict[int, list[str]]:
+    """Return the jobs whose leases expired, by the index of the entry. An event without any is not decoded."""
+    jobs_by_index: dict[int, list[str]] = {}
+    if any(cause in _LEASE_EXPIRY_CAUSES for _, _, cause, _ in event.causes):
+        for change in decode_apply(event).changes:
+            if change.cause in _LEASE_EXPIRY_CAUSES and change.log_index is not None:
+                jobs_by_index.setdefault(change.log_index, []).append(change.job)
+    return jobs_by_index
 
 
 def merge_apply_events(events: Sequence[records.Apply]) -> records.Apply:

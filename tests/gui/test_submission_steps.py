@@ -130,7 +130,7 @@ def test_commit_after_the_requests_own_timeout_is_not_acknowledged(error_after_s
     submission = Submission(leader=1, term=1, log_index=2, voter_count=3)
     error = {"event": "answer", "term": 1, "ts": error_after_s, "method": "Submit", "outcome": "outcome_unknown"}
     submission.record_event(decode_event(error), leader)
-    submission.record_event(decode_event({"event": "apply", "term": 1, "last": 2}), leader)
+    submission.record_event(decode_event({"event": "apply", "ts": 200.0, "term": 1, "last": 2}), leader)
     assert submission.is_acknowledged == is_acknowledged
 
 

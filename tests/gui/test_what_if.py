@@ -11,6 +11,7 @@ from tests.gui.test_submission_steps import FINISHED_JOB, FIVE_NODES, show
 CHECK_QUORUM = f"{FIVE_NODES} check_quorum=on"
 DENIED = f"{FIVE_NODES}; cut n1 n2 n3 | n4 n5; submit c n1 x; crash n1; heal; timeout n4"
 DENIAL = "n2 and n3 denied n4 a vote, because n4's log was less up to date."
+ONE_CUT_LINK = f"{CHECK_QUORUM}; cut n1 -> n2; cut n2 -> n1; run 2"
 PAUSED = f"{FIVE_NODES}; pause n1; timeout n2"
 NO_QUORUM = f"{FIVE_NODES}; {FINISHED_JOB}; crash n1 n2 n3"
 
@@ -32,6 +33,8 @@ def read_after(context, seconds):
         ),
         (f"{FIVE_NODES}; hold * -> *; crash n1; timeout n2", "It asks the other nodes for their votes"),
         (f"{NO_QUORUM}; crash n4 n5", "A restarted node reads its term, its vote and its log from its disk"),
+        (ONE_CUT_LINK, "its link from n1 is cut. n3, n4 and n5 still have a leader, so they deny n2 their votes."),
+        (f"{CHECK_QUORUM}; cut n1 n2 n3 | n4 n5; run 2", "is cut off"),
         (PAUSED, "n1 is paused, so it still believes that it leads term 1."),
         (f"{PAUSED}; crash n3", "n3 was killed"),
         (f"{PAUSED}; propose n2 x; heartbeat n2", "Job x is committed"),

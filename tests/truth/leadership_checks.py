@@ -184,8 +184,24 @@ def check_rival(statement: leadership.RivalCandidate, truth: Truth) -> None:
     assert (rival.process, rival.role) == ("running", "candidate")
     assert rival.term > truth.leader.term
     is_cut_off = (truth.leader.id, rival.id) in truth.cut_links
+    shared_peers = truth.reachable_from(truth.leader.id) & truth.reachable_from(rival.id)
+    assert not (is_cut_off and any(map(truth.context.model.is_node_running, shared_peers)))
     cause = "is cut off and gets no heartbeats, so it keeps timing out" if is_cut_off else "has started an election"
     assert statement.text == f"n{rival.id} {cause}. It is a candidate in term {rival.term}."
+
+
+@checks(leadership.LinkFromLeaderCut)
+def check_cut_link(statement: leadership.LinkFromLeaderCut, truth: Truth) -> None:
+    rival = truth.nodes[statement.node]
+    assert (rival.process, rival.role) == ("running", "candidate")
+    assert statement.leader == truth.leader.id
+    assert (statement.leader, rival.id) in truth.cut_links
+    shared_peers = truth.reachable_from(statement.leader) & truth.reachable_from(rival.id)
+    assert shared_peers
+    replies = [each for each in truth.history.messages.values() if isinstance(each, RequestVoteReply)]
+    deniers = {each.sender for each in replies if (each.receiver, each.why) == (rival.id, "leader_is_alive")}
+    assert set(statement.deniers) <= deniers & shared_peers
+    assert all(truth.nodes[id].leader_id == statement.leader for id in statement.deniers)
 
 
 @checks(LeaderDisrupted)

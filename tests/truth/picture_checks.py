@@ -46,5 +46,9 @@ def check_that_simple_view_draws_its_statements(truth: Truth) -> None:
         for number, step in enumerate(statements.pop("steps")):
             check_drawn(shapes, f"step {number}", step.text)
             assert f"step {number} {step.mark}" in [shape.key for shape in shapes]
+        events = statements.pop("events")
+        drawn_count = sum(shape.key.endswith(" dot") for shape in shapes)
+        for number, event in enumerate(events[len(events) - drawn_count :]):
+            check_drawn(shapes, f"event {number}", event.text)
         for key, statement in statements.items():
             check_drawn(shapes, key, "" if statement is None else statement.text)

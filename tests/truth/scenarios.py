@@ -20,6 +20,7 @@ from glassraft.playground.playground import Playground
 from tests.truth.header_checks import check_header
 from tests.truth.lecture import open_lecture
 from tests.truth.membership_checks import check_membership
+from tests.truth.past_event_checks import check_past_events
 from tests.truth.recording import Recorder
 from tests.truth.runs import check_frame, check_logs
 from tests.truth.state import History
@@ -34,6 +35,7 @@ SCRIPTS = {
     "every node killed": "cluster 3 leader=n1; crash n1 n2 n3",
     "long pause": "cluster 3 leader=n1 check_quorum=on; pause n1; hold * -> n1; run 3; resume n1; run 0.1; release",
     "isolated leader": "cluster 3 leader=n1 check_quorum=on; cut n1; run 3",
+    "one cut link": "cluster 4 leader=n1 check_quorum=on; cut n1 -> n2; run 2; cut n2 -> n3",
     "leader without followers": "cluster 3 leader=n1 check_quorum=on; crash n2 n3; run 3",
     "worker": "cluster 3 leader=n1; propose n1 a; take worker n1; complete worker n1",
     "crashed worker": (
@@ -88,6 +90,7 @@ def check_script(script: str, *, checks_frames: bool) -> None:
                 else:
                     check_header(history.shown_in(context))
                     check_membership(history.shown_in(context))
+                    check_past_events(history.shown_in(context))
             check_logs(recorder, display.model)
 
 

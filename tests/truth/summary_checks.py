@@ -26,7 +26,7 @@ CAUSES_OF_DEATH = FAILURES | {
 
 @each_frame
 def check_panel(truth: Truth) -> None:
-    headline, explanation, steps, hint = choose_statements(truth.context)
+    headline, explanation, steps, _, hint = choose_statements(truth.context)
     for statement in (headline, explanation, *steps, hint):
         if statement is not None:
             check(statement, truth)

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Final
 from glassraft.gui.drawing.shapes import TextWidthFunction, truncate_text
 from glassraft.gui.drawing.theme import Theme
 from glassraft.gui.state.cluster_model import ClusterModel
+from glassraft.gui.state.past_statements import PastEvent
 from glassraft.gui.state.playback import Playback
 from glassraft.gui.state.view_state import OptionalPart, ViewState
 from glassraft.narration.narrator import EventSentence
@@ -111,6 +112,11 @@ class RenderContext:
     def narrated_events(self) -> Sequence[EventSentence]:
         """The descriptions of the cluster's events up to the displayed point in time."""
         return self.model.sentences if self.playback is None else self.playback.event_descriptions()
+
+    @property
+    def notable_events(self) -> Sequence[PastEvent]:
+        """The last few notable events up to the displayed point in time, oldest first."""
+        return self.model.notable_events.list_latest() if self.playback is None else self.playback.list_notable_events()
 
     @property
     def violated_invariants(self) -> Sequence[str]:

@@ -10,6 +10,7 @@ with facts from `replication_progress.py` and `leader_changes.py`. `causality.py
 and `scripted_timers.py` each serve one view. `job_cards.py` words the facts about jobs that `metrics.py` collects.
 `submission_steps.py` lists the steps of a submission, whose fate `submissions.py` follows.
 `user_requests.py` covers the time before a leader has accepted it.
+`notable_events.py` collects the `past_statements.py` that are listed when no steps are current.
 `skipped_events.py` finds what the user missed by acting during a replay.
 `milestones.py` finds what must be shown after a pause. `configurations.py` compares the nodes' lists of voters.
 """

@@ -40,6 +40,7 @@ from glassraft.gui.state.message_animation import (
     MessageAnimator,
 )
 from glassraft.gui.state.metrics import ClusterMetrics
+from glassraft.gui.state.notable_events import NotableEvents
 from glassraft.gui.state.replication_rounds import RoundLog
 from glassraft.gui.state.role_timeline import RoleTimeline
 from glassraft.gui.state.rule_usage import RuleUsage
@@ -88,7 +89,8 @@ class ClusterModel(Tracker):
 
     def __init__(self, members: Sequence[int], history: "EventHistory | None" = None) -> None:
         self._history = history
-        self._position = HISTORY_START_POSITION
+        self.position = HISTORY_START_POSITION
+        """The position in the history of the item that was added last."""
         self._members = self.voters = tuple(members)
         self._members_term = 0
         """The term of the leader that reported the current members, or 0 if no leader has."""
@@ -103,6 +105,7 @@ class ClusterModel(Tracker):
         self.client_latency = ClientLatencyTracker()
         self.elections, self.rounds = ElectionLog(), RoundLog()
         self.leader_changes = LeaderChanges()
+        self.notable_events = NotableEvents()
         self.submissions = SubmissionLog()
         self.link_fault_at: float | None = None
         """The time at which a node last reported a fault in one of its links, even if that has been healed."""
@@ -418,7 +421,7 @@ class ClusterModel(Tracker):
         """Add an event or status from time `at` to the history and apply it. `animate` enables message animation."""
         # There is no state to return to before the first timestamp.
         if self._history is not None and self.now:
-            self._position = self._history.add(at, item, self)
+            self.position = self._history.add(at, item, self)
         if isinstance(item, EventRecord):
             self._apply_event(item, at, animate=animate)
         elif isinstance(item, NodeConnectionStatus):
@@ -447,6 +450,7 @@ class ClusterModel(Tracker):
         self.client_latency, self.elections, self.rounds = ClientLatencyTracker(), ElectionLog(), RoundLog()
         self.traffic, self._narrator = MessageAnimator(), Narrator(shortens_job_ids=True)
         self._buffer, self.scripted_timers = ReorderBuffer(), ScriptedTimers()
+        self.notable_events = NotableEvents()
         self._handlers = {}
         self.user_requests = deque()
 
@@ -458,6 +462,7 @@ class ClusterModel(Tracker):
             self.elections,
             self.rounds,
             self.leader_changes,
+            self.notable_events,
             self.metrics,
             self.submissions,
             self.term_colours,
@@ -542,8 +547,8 @@ class ClusterModel(Tracker):
     def _narrate_event(self, event: EventRecord, context: EventContext) -> None:
         is_student = context.node.runs_student_code
         if context.is_visible or _may_have_sentence(event, is_student) or (is_student and self.is_handler_test):
-            for sentence in self._narrator.narrate(event, self.fold, context.at, self._position):
-                insert_sentence(self.sentences, sentence)
+            for sentence in self._narrator.narrate(event, self.fold, context.at, self.position):
+                self._add_sentence(sentence)
 
     @after_replay
     def _check_invariants(self, event: EventRecord, context: EventContext) -> None:
@@ -553,8 +558,8 @@ class ClusterModel(Tracker):
         for violation in self.invariants.check(event, context.node):
             if not self.is_handler_test:  # The invariants concern a whole cluster.
                 sentence = self._narrator.describe_violation(event, violation, context.at)
-                sentence = replace(sentence, history_position=self._position)
-                insert_sentence(self.sentences, sentence)
+                sentence = replace(sentence, history_position=self.position)
+                self._add_sentence(sentence)
                 self.violations.append(sentence)
 
     @after_replay
@@ -686,9 +691,9 @@ class ClusterModel(Tracker):
         self._add_event_descriptions(self._narrator.report_pending_commits())
         term = self.node(fault.node).term
         sentence = self._narrator.create_sentence(
-            at, fault.node, term, fault, is_major_event=True, position=self._position
+            at, fault.node, term, fault, is_major_event=True, position=self.position
         )
-        insert_sentence(self.sentences, sentence)
+        self._add_sentence(sentence)
 
     def _status_shows_node_killed(self, status: NodeConnectionStatus) -> bool:
         timeline = self.timelines.get(status.node)
@@ -701,8 +706,8 @@ class ClusterModel(Tracker):
 
     def add_statement(self, statement: Statement, event: EventRecord, at: float, rule: str = "") -> None:
         """Add a conclusion from the event that is being applied to the event list."""
-        sentence = self._narrator.create_sentence(at, event.node, event.term, statement, rule, position=self._position)
-        insert_sentence(self.sentences, sentence)
+        sentence = self._narrator.create_sentence(at, event.node, event.term, statement, rule, position=self.position)
+        self._add_sentence(sentence)
 
     def stop_merging_event_descriptions(self) -> None:
         """Freeze the existing event descriptions, so that similar later events are not merged into them."""
@@ -710,11 +715,15 @@ class ClusterModel(Tracker):
 
     def _add_backdated_event_description(self, sentence: EventSentence) -> None:
         """Insert the description of a belatedly discovered event into the event list, at the time it occurred."""
-        insert_sentence(self.sentences, replace(sentence, history_position=position_after_time(sentence.ts)))
+        self._add_sentence(replace(sentence, history_position=position_after_time(sentence.ts)))
 
     def _add_event_descriptions(self, sentences: Iterable[EventSentence]) -> None:
         for sentence in sentences:
-            insert_sentence(self.sentences, sentence)
+            self._add_sentence(sentence)
+
+    def _add_sentence(self, sentence: EventSentence) -> None:
+        insert_sentence(self.sentences, sentence)
+        self.notable_events.record_sentence(sentence, self)
 
 
 def _still_takes_part(node: ReplayedNode, connection: str) -> bool:

@@ -124,6 +124,8 @@ class LeaderChanges(Tracker):
         self.deletion: Deletion | None = None
         self.step_down: StepDown | None = None
         self.denial: Denial | None = None
+        self.denials_for_leader: set[tuple[int, int]] = set()
+        """Each voter and candidate of a vote that was denied since the last election because a leader was active."""
         self._transfer_term = 0
         """The term of the latest election that a leader has requested."""
         self._disruptors: dict[int, int] = {}
@@ -155,6 +157,7 @@ class LeaderChanges(Tracker):
             del self.leaders_by_term[min(self.leaders_by_term)]
         if isinstance(event, records.Role):
             self.elected_at = context.at
+            self.denials_for_leader.clear()
             if self.denial is not None and self.denial.statement.candidate == event.node:
                 self.denial = None
 
@@ -170,6 +173,11 @@ class LeaderChanges(Tracker):
         if self.denial is not None and replace(self.denial.statement, voters=()) == statement:
             voters.update(self.denial.statement.voters)
         self.denial = Denial(context.at, replace(statement, voters=tuple(sorted(voters))))
+
+    @before_replay
+    def _record_denial_for_leader(self, event: records.Vote, context: EventContext) -> None:
+        if event.why == "leader_is_alive":
+            self.denials_for_leader.add((event.node, event.candidate))
 
     @before_replay
     def _record_deletion(self, event: records.Truncate, context: EventContext) -> None:

@@ -193,7 +193,7 @@ class PausedLeaderReplaced(Statement):
 
 @dataclass(frozen=True, slots=True)
 class RivalCandidate(Statement):
-    """A candidate in a higher term than the leader's. It is cut off if the leader's messages cannot reach it."""
+    """A candidate in a higher term than the leader's. One that is cut off hears neither it nor its followers."""
 
     node: int
     term: int
@@ -206,3 +206,21 @@ class RivalCandidate(Statement):
         else:
             cause = "has started an election"
         return f"n{self.node} {cause}. It is a candidate in term {self.term}."
+
+
+@dataclass(frozen=True, slots=True)
+class LinkFromLeaderCut(Statement):
+    """A candidate gets no heartbeats, but reaches followers that do. `deniers` have denied it a vote (diss. §4.2.3)."""
+
+    node: int
+    leader: int
+    deniers: tuple[int, ...]
+
+    @property
+    def text(self) -> str:
+        start = f"n{self.node} keeps timing out, because its link from n{self.leader} is cut."
+        if not self.deniers:
+            return f"{start} It asks the nodes that it still reaches for their votes."
+        if len(self.deniers) == 1:
+            return f"{start} n{self.deniers[0]} still has a leader, so it denies n{self.node} its vote."
+        return f"{start} {format_nodes(self.deniers)} still have a leader, so they deny n{self.node} their votes."

@@ -20,6 +20,7 @@ from glassraft.gui.state.cluster_model import DISPLAY_DELAY_S, ClusterModel
 from glassraft.gui.state.elections import Election
 from glassraft.gui.state.event_history import EventHistory, TimestampedHistoryRecord, position_after_time
 from glassraft.gui.state.message_animation import NO_MESSAGE_FATES, MessageAnimator, MessageFate
+from glassraft.gui.state.past_statements import PastEvent
 from glassraft.gui.state.skipped_events import EventsSkipped, SeenMoment
 from glassraft.gui.state.slow_motion import ClientCall, Episode, SlowMotionReplay, find_next_episode
 from glassraft.narration.history_position import HISTORY_START_POSITION, HistoryPosition
@@ -121,6 +122,10 @@ class Playback:
         if self.model is self.present:
             return self.present.sentences
         return [each for each in self.present.sentences if each.history_position <= self._position]
+
+    def list_notable_events(self) -> Sequence[PastEvent]:
+        """Return the last few notable events up to the displayed time."""
+        return self.present.notable_events.list_latest(None if self.model is self.present else self._position)
 
     def violated_invariants(self) -> Sequence[str]:
         """Return the names of the invariants that were violated up to the displayed time."""

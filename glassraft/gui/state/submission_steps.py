@@ -18,6 +18,8 @@ Mark = Literal["pending", "done", "failed"]
 RETRY_EXPECTED_S: Final = 6.0
 """Seconds after an election within which a client finds the new leader, unless it has given up."""
 
+FINISHED_STEPS_DISPLAY_S: Final = 10.0
+
 INTERRUPTION_PHRASES: Final = {"killed": "was killed", "stopped": "stopped", "deposed": "lost its leadership"}
 
 
@@ -156,6 +158,14 @@ def _is_outdated(model: ClusterModel, first: Submission) -> bool:
     attempts = model.submissions.list_attempts(first.request) or [first]
     is_decided_earlier = all(each.deciding_term is not None and each.deciding_term < latest_term for each in attempts)
     return is_decided_earlier and not is_retry_expected(model, first)
+
+
+def are_steps_current(model: ClusterModel, first: Submission) -> bool:
+    """Return whether a submission is unfinished, was interrupted, is still slowed or held, or has just finished."""
+    if first.acknowledged_at is None:
+        return True
+    is_slowed = model.is_replicating_slowly and model.node(first.leader).slow_index == first.log_index
+    return is_slowed or model.now < first.acknowledged_at + FINISHED_STEPS_DISPLAY_S
 
 
 def list_steps(model: ClusterModel, submission: Submission) -> Sequence[Step]:

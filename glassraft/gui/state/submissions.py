@@ -45,12 +45,16 @@ class Submission:
     deciding_term: int | None = None
     """The term in which this entry, or one that rules it out, was committed."""
     is_committed: bool = False
-    is_acknowledged: bool = False
-    """Whether the leader has applied the entry in its own term, upon which it responds."""
+    acknowledged_at: float | None = None
+    """The time at which the leader applied the entry in its own term, upon which it responds."""
     may_have_failed: bool = False
     """Whether the leader has since responded to a submission with an error. That event does not name the entry."""
     has_timed_out: bool = False
     """Whether the leader has given up on the request. It can still commit the entry, but then sends no response."""
+
+    @property
+    def is_acknowledged(self) -> bool:
+        return self.acknowledged_at is not None
 
     @property
     def is_committed_in_own_term(self) -> bool:
@@ -77,7 +81,8 @@ class Submission:
             case records.Commit() if self.deciding_term is None:
                 self._record_commit(node)
             case records.Apply() if is_from_leader and is_own_term and node.role == "leader":
-                self.is_acknowledged = event.last >= self.log_index and not self.has_timed_out
+                if event.last >= self.log_index and not self.has_timed_out:
+                    self.acknowledged_at = event.ts
             case records.Answer() if is_from_leader and self.interruption is None and event.method.startswith("Submit"):
                 self._record_response(event)
             case records.Role() if is_from_leader or (node.role == "leader" and node.term > self.term):

@@ -147,7 +147,13 @@ def _explain_rival(model: ClusterModel, leader: ReplayedNode, nodes: Sequence[Re
     rival = next((node for node in nodes if node.role == "candidate" and node.term > leader.term), None)
     if rival is None:
         return None
-    return leadership.RivalCandidate(rival.id, rival.term, model.link_fault(leader.id, rival.id).is_cut)
+    is_link_cut = model.link_fault(leader.id, rival.id).is_cut
+    shared_peers = [id for id in model.find_reachable_voters(leader.id) if model.can_communicate(id, rival.id)]
+    if not is_link_cut or not shared_peers:
+        return leadership.RivalCandidate(rival.id, rival.term, is_cut_off=is_link_cut)
+    followers = (id for id in shared_peers if model.node(id).leader_id == leader.id)
+    deniers = tuple(id for id in followers if (id, rival.id) in model.leader_changes.denials_for_leader)
+    return leadership.LinkFromLeaderCut(rival.id, leader.id, deniers)
 
 
 def _name_entry(leader: ReplayedNode, index: int, namer: EntryNamer) -> replication.NamedEntry:

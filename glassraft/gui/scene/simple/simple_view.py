@@ -1,4 +1,4 @@
-"""The simple view: the parts of the picture that it shows, and its panel with a summary, a list of steps and a hint.
+"""The simple view: the parts of its picture, and its panel with a summary, steps or events, and a hint.
 
 A part appears when it is first needed, and then stays. A lesson's needs are found in its texts, so lesson files need no
 markup for them.
@@ -19,6 +19,7 @@ from glassraft.gui.scene.log_grid.log_labels import UNKNOWN_OPERATION, find_scri
 from glassraft.gui.scene.render_context import RenderContext
 from glassraft.gui.scene.simple.hints import Hint, choose_hint
 from glassraft.gui.state.job_summary import JobProgress
+from glassraft.gui.state.past_statements import PastEvent
 from glassraft.gui.state.replication_statements import (
     CopiesConfirmed,
     EntriesOverwritten,
@@ -26,7 +27,7 @@ from glassraft.gui.state.replication_statements import (
     LeaderInMinority,
     NamedEntry,
 )
-from glassraft.gui.state.submission_steps import Mark, Step, find_followed_submission, list_steps
+from glassraft.gui.state.submission_steps import Mark, Step, are_steps_current, find_followed_submission, list_steps
 from glassraft.gui.state.submissions import Submission
 from glassraft.gui.state.summary import compute_quorum_status, summarise
 from glassraft.gui.state.user_requests import RequestUnaccepted, find_unaccepted_requests
@@ -43,6 +44,7 @@ PATTERNS_BY_PART: Final[Mapping[OptionalPart, re.Pattern[str]]] = {
 
 PADDING = 20.0
 MARK_RADIUS = 8.0
+EVENT_DOT_RADIUS = 2.5
 STEP_INDENT = 24.0
 
 
@@ -72,6 +74,8 @@ class PanelStatements(NamedTuple):
     headline: Statement
     explanation: Statement | None
     steps: Sequence[Step | RequestUnaccepted]
+    events: Sequence[PastEvent]
+    """The past events, oldest first. They use the lines of the steps, so there are none while there are steps."""
     hint: Hint | None
 
 
@@ -81,6 +85,7 @@ class WrappedPanel(NamedTuple):
     style: TextStyle
     explanation: list[str]
     steps: list[tuple[Mark, list[str]]]
+    events: list[list[str]]
     hint: list[str]
     is_hint_first: bool
     """Whether the hint is above the headline, because a phone's first screen shows only the top of the panel."""
@@ -97,8 +102,8 @@ class WrappedPanel(NamedTuple):
     @property
     def height(self) -> float:
         rows = self.top_row + EXPLANATION_ROW + len(self.explanation)
-        if self.steps:
-            rows = self.first_step_row + sum(len(lines) for _, lines in self.steps) + GAP_ROWS
+        if listed := [lines for _, lines in self.steps] or self.events:
+            rows = self.first_step_row + sum(map(len, listed)) + GAP_ROWS
         if not self.is_hint_first:
             rows += len(self.hint)
         return rows * self.style.line_height
@@ -211,6 +216,7 @@ def draw(context: RenderContext) -> DisplayList:
     for i, line in enumerate(lines):
         shapes.append(Text(f"explanation {i}", PADDING, top + i * line_height, line, ink, font, max_width=width))
     shapes += _draw_steps(context, panel, is_inverted)
+    shapes += _draw_events(context, panel, is_inverted)
     for i, line in enumerate(panel.hint):
         colour = ink if is_inverted else theme.success
         shapes.append(Text(f"hint {i}", PADDING, hint_top + i * line_height, line, colour, hint_font))
@@ -221,10 +227,15 @@ def draw(context: RenderContext) -> DisplayList:
 
 
 def _fit_panel(context: RenderContext, statements: PanelStatements) -> WrappedPanel:
-    """Wrap the texts in the largest style that fits. If even the smallest is too high, leave out the steps."""
+    """Wrap the texts in the largest style that fits. If even the smallest is too high, leave out the steps.
+
+    Past events get only the room that is left, so they never make the text smaller.
+    """
     for shown in (statements, statements._replace(steps=())):
         for style in (LARGE_STYLE, MEDIUM_STYLE, SMALL_STYLE):
             panel = _wrap_panel(context, shown, style)
+            while panel.events and panel.height > context.height:
+                panel = panel._replace(events=panel.events[1:])
             headline_width = context.measure(shown.headline.text, style.headline_font)
             is_narrow_enough = headline_width <= context.width - 2 * PADDING or style is SMALL_STYLE
             if panel.height <= context.height and is_narrow_enough:
@@ -238,9 +249,10 @@ def _wrap_panel(context: RenderContext, statements: PanelStatements, style: Text
         return [] if statement is None else wrap_text(statement.text, font, width, context.measure)
 
     steps = [(step.mark, wrap(step, style.font, STEP_INDENT)) for step in statements.steps]
+    events = [wrap(event, style.font, STEP_INDENT) for event in statements.events]
     explanation = wrap(statements.explanation, style.font)
     hint = wrap(statements.hint, style.strong_font)
-    return WrappedPanel(style, explanation, steps, hint, is_hint_first=context.width < NARROW_PANEL_WIDTH)
+    return WrappedPanel(style, explanation, steps, events, hint, is_hint_first=context.width < NARROW_PANEL_WIDTH)
 
 
 def _draw_steps(context: RenderContext, panel: WrappedPanel, is_inverted: bool) -> Iterator[Shape]:
@@ -256,6 +268,19 @@ def _draw_steps(context: RenderContext, panel: WrappedPanel, is_inverted: bool) 
         yield _draw_mark(f"step {number} {mark}", y, mark, mark_colour, background)
         for i, line in enumerate(lines):
             yield Text(f"step {number} {i}", PADDING + STEP_INDENT, y, line, ink, panel.style.font)
+            y += panel.style.line_height
+
+
+def _draw_events(context: RenderContext, panel: WrappedPanel, is_inverted: bool) -> Iterator[Shape]:
+    theme = context.theme
+    background = theme.button if is_inverted else theme.panel
+    ink = theme.button_text if is_inverted else theme.muted
+    x = PADDING + MARK_RADIUS
+    y = panel.first_step_row * panel.style.line_height
+    for number, lines in enumerate(panel.events):
+        yield Circle(f"event {number} dot", x, y, EVENT_DOT_RADIUS, fill=ink, background=background, layer=ZOrder.TEXT)
+        for i, line in enumerate(lines):
+            yield Text(f"event {number} {i}", PADDING + STEP_INDENT, y, line, ink, panel.style.font)
             y += panel.style.line_height
 
 
@@ -280,7 +305,8 @@ def choose_statements(context: RenderContext) -> PanelStatements:
     hint = choose_hint(context, summary, submission)
     if hint is not None:
         hint = replace(hint, is_touch=context.is_touch)
-    return PanelStatements(summary.headline, explanation, steps, hint)
+    events = () if steps else context.notable_events
+    return PanelStatements(summary.headline, explanation, steps, events, hint)
 
 
 def find_discussed_indexes(context: RenderContext) -> set[int]:
@@ -311,7 +337,9 @@ def _follow_latest_request(context: RenderContext) -> tuple[Submission | None, S
     is_arriving = submission is not None and not submission.holders
     if not is_arriving and (unaccepted := list(find_unaccepted_requests(model, present.user_requests))):
         return None, unaccepted
-    return submission, () if submission is None else list_steps(model, submission)
+    if submission is None or (not are_steps_current(model, submission) and context.notable_events):
+        return submission, ()
+    return submission, list_steps(model, submission)
 
 
 def _name_entry(context: RenderContext, index: int, term: int) -> str:

@@ -1,0 +1,152 @@
+"""The one-line statements of the simple view's list of past events. `notable_events.py` collects them."""
+
+from dataclasses import dataclass
+from typing import Final, Literal, assert_never
+
+from glassraft.gui.event_sources.base import ConnectionState
+from glassraft.gui.state.fault_statements import ConnectionChanged, ProcessEnded
+from glassraft.gui.state.leader_changes import LeaderDisrupted, LeaderSteppedDown
+from glassraft.narration.election_records import BecameLeader
+from glassraft.narration.entry_statements import FollowerCatchesUp
+from glassraft.narration.node_and_job_wording import format_entry_range, format_nodes
+from glassraft.narration.node_records import NodeStarted, NodeStopped
+from glassraft.narration.replication_records import EntriesDeleted, MembershipChanged, SnapshotInstalled
+from glassraft.narration.statement import Statement
+from glassraft.util.plurals import format_count
+
+DenialRule = Literal["candidate_log_is_up_to_date", "leader_is_alive"]
+
+CONNECTION_PHRASES: Final[dict[ConnectionState, str]] = {
+    "refusing": "was killed",
+    "silent": "stopped responding",
+    "running": "responded again",
+    "unreachable": "became unreachable",
+}
+
+
+@dataclass(frozen=True, slots=True)
+class PastEvent(Statement):
+    """Something that happened on `node` at the wall-clock time `at`."""
+
+    node: int
+    at: float
+
+
+@dataclass(frozen=True, slots=True)
+class PastProcessChange(PastEvent):
+    fact: ConnectionChanged | ProcessEnded | NodeStarted | NodeStopped
+
+    @property
+    def text(self) -> str:
+        match self.fact:
+            case ConnectionChanged(state=state):
+                return f"n{self.node} {CONNECTION_PHRASES[state]}."
+            case ProcessEnded(is_failed_start=is_failed_start):
+                return f"n{self.node} {'failed to start' if is_failed_start else 'went down'}."
+            case NodeStarted():
+                return f"n{self.node} restarted."
+            case NodeStopped(has_failed=has_failed):
+                return f"n{self.node} {'stopped with an error' if has_failed else 'shut down'}."
+            case _:
+                assert_never(self.fact)
+
+
+@dataclass(frozen=True, slots=True)
+class PastElection(PastEvent):
+    fact: BecameLeader
+
+    @property
+    def text(self) -> str:
+        return f"n{self.node} was elected leader of term {self.fact.term}."
+
+
+@dataclass(frozen=True, slots=True)
+class PastStepDown(PastEvent):
+    fact: LeaderDisrupted | LeaderSteppedDown
+
+    @property
+    def text(self) -> str:
+        start = f"n{self.node} stepped down"
+        if isinstance(self.fact, LeaderDisrupted):
+            return f"{start}: n{self.fact.disruptor} came back with a higher term."
+        match self.fact.cause:
+            case "no_majority":
+                return f"{start}: no majority had responded."
+            case "higher_term":
+                return f"{start}: it saw the higher term {self.fact.term}."
+            case "transfer":
+                return f"{start} in a leadership transfer."
+            case "removal":
+                return f"{start}: its removal was committed."
+            case _:
+                assert_never(self.fact.cause)
+
+
+@dataclass(frozen=True, slots=True)
+class PastDenial(PastEvent):
+    """Each of `voters` denied the candidate `node` a vote for the same reason, though perhaps in different terms."""
+
+    voters: tuple[int, ...]
+    rule: DenialRule
+    is_pre_vote: bool
+
+    @property
+    def text(self) -> str:
+        start = f"{format_nodes(self.voters)} denied n{self.node} a {'PreVote' if self.is_pre_vote else 'vote'}"
+        if self.rule == "candidate_log_is_up_to_date":
+            return f"{start}: n{self.node}'s log was behind."
+        subject = "they" if len(self.voters) > 1 else format_nodes(self.voters)
+        return f"{start}: {subject} still had a leader."
+
+
+@dataclass(frozen=True, slots=True)
+class PastLogRepair(PastEvent):
+    fact: EntriesDeleted | FollowerCatchesUp | SnapshotInstalled
+
+    @property
+    def text(self) -> str:
+        leader = f"n{self.fact.leader}" if self.fact.leader else "the leader"
+        if isinstance(self.fact, SnapshotInstalled):
+            return f"n{self.node} installed {leader}'s snapshot up to entry {self.fact.index}."
+        entries = format_entry_range(self.fact.first, self.fact.last)
+        if isinstance(self.fact, EntriesDeleted):
+            return f"n{self.node} deleted {entries}, which conflicted with {leader}'s log."
+        return f"n{self.node} caught up: {leader} sent it {entries}."
+
+
+@dataclass(frozen=True, slots=True)
+class PastMembershipChange(PastEvent):
+    """A leader appended a change as the entry at `log_index` in `term`, which has since been committed."""
+
+    fact: MembershipChanged
+    log_index: int
+    term: int
+
+    @property
+    def text(self) -> str:
+        names = format_nodes(self.fact.members)
+        voters = format_count(self.fact.voter_count, "voter")
+        match self.fact.change:
+            case "add":
+                return f"{names} joined as a learner, without a vote."
+            case "promote":
+                return f"{names} was promoted, and became one of {voters}."
+            case "remove":
+                return f"{names} was removed from the cluster, which left {voters}."
+            case _:
+                assert_never(self.fact.change)
+
+
+@dataclass(frozen=True, slots=True)
+class PastLeaseExpiry(PastEvent):
+    """The entry at `log_index` ended the expired leases of `job_count` jobs, of which `job` names the last."""
+
+    log_index: int
+    job: str
+    job_count: int
+
+    @property
+    def text(self) -> str:
+        if self.job_count > 1:
+            return f"The leases on {self.job_count:,} jobs were not renewed, and expired."
+        return f"The lease on job {self.job} was not renewed, and expired."

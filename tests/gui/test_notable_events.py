@@ -1,0 +1,101 @@
+"""The simple view lists past events in place of a submission's steps. tests/truth checks that they are true."""
+
+from dataclasses import replace
+
+import pytest
+
+from glassraft.gui.drawing.shapes import Text
+from glassraft.gui.scene.simple import simple_view
+from glassraft.gui.state.submission_steps import FINISHED_STEPS_DISPLAY_S
+from glassraft.site.app.summary_text import describe_summary
+from tests.gui.simulated_viewing import watch_leader_kill
+from tests.gui.test_submission_steps import FINISHED_JOB, FIVE_NODES, LOST_AND_RETRIED, show
+from tests.gui.test_what_if import CHECK_QUORUM, DENIED, ONE_CUT_LINK, read_after
+from tests.gui.text_fit import find_text_problems
+
+EXPIRY = "take w n1; wait 3; heartbeat n1"
+FAILOVER = f"{FIVE_NODES}; crash n1; timeout n2; restart n1; heartbeat n2"
+
+
+def list_events(script):
+    return [event.text for event in show(script).notable_events]
+
+
+@pytest.mark.parametrize(
+    ("script", "expected"),
+    [
+        (f"{FIVE_NODES}; {FINISHED_JOB}", []),
+        (DENIED, ["n1 was killed.", "n2 and n3 denied n4 a vote: n4's log was behind."]),
+        (
+            f"{FIVE_NODES}; crash n2; propose n1 x; take w n1; restart n2; heartbeat n1",
+            ["n2 was killed.", "n2 restarted.", "n2 caught up: n1 sent it entries 2 to 3."],
+        ),
+        (
+            f"{FIVE_NODES}; transfer n1 n2",
+            ["n1 stepped down in a leadership transfer.", "n2 was elected leader of term 2."],
+        ),
+        (f"{FIVE_NODES}; remove n1 n2", ["n2 was removed from the cluster, which left 4 voters."]),
+        (f"{FIVE_NODES}; cut n1; remove n1 n2", []),
+        (
+            f"{FIVE_NODES}; crash n5; propose n1 x; {EXPIRY}; {EXPIRY}",
+            ["n5 was killed.", "The lease on job x was not renewed, and expired."],
+        ),
+        (
+            f"{ONE_CUT_LINK}; crash n5; run 3",
+            ["n3, n4 and n5 denied n2 a vote: they still had a leader.", "n5 was killed."],
+        ),
+    ],
+)
+def test_notable_events_are_listed_once_and_in_order(script, expected):
+    assert list_events(script) == expected
+
+
+def test_elections_of_an_isolated_leader_do_not_displace_its_step_down():
+    events = list_events(f"{CHECK_QUORUM}; cut n1; run 6")
+    assert "n1 stepped down: no majority had responded." in events
+    assert len(events) == 2
+
+
+def test_finished_steps_yield_to_events_after_time_to_read():
+    context = show(f"{FIVE_NODES}; crash n5; {FINISHED_JOB}")
+    context.model.now = context.model.submissions.recent[-1].acknowledged_at
+    early = read_after(context, FINISHED_STEPS_DISPLAY_S - 1)
+    assert (len(early.steps), len(early.events)) == (4, 0)
+    late = read_after(context, 1)
+    assert (len(late.steps), len(late.events)) == (0, 1)
+    assert "Earlier: n5 was killed." in describe_summary(context).lines
+
+
+@pytest.mark.parametrize("script", [f"{FIVE_NODES}; {FINISHED_JOB}", LOST_AND_RETRIED])
+def test_steps_stay_without_events_or_after_an_interruption(script):
+    statements = read_after(show(script), 600)
+    assert (len(statements.steps), len(statements.events)) == (4, 0)
+
+
+def test_finished_steps_stay_while_the_entry_is_held():
+    context = show(f"{FIVE_NODES}; crash n5; {FINISHED_JOB}")
+    context.model.leader.slow_index = 2
+    assert read_after(context, 60).steps
+
+
+def test_rewinding_hides_later_events():
+    viewing = watch_leader_kill(1)
+    viewing.wait(5)
+    kill, election = viewing.present.notable_events.list_latest()
+    for at, expected in [(kill.at - 0.1, []), (election.at + 0.1, [kill, election]), (election.at - 0.1, [kill])]:
+        viewing.playback.seek(at)
+        assert viewing.playback.list_notable_events() == expected
+
+
+def test_low_panel_drops_the_oldest_events_and_keeps_its_font():
+    context = show(FAILOVER)
+    events = [event.text for event in context.notable_events]
+    counts = []
+    for height in (300, 226):
+        drawn = simple_view.draw(replace(context, height=height))
+        lines = [each for each in drawn.shapes if isinstance(each, Text) and each.key.startswith("event")]
+        assert [line.text for line in lines] == events[-len(lines) :]
+        assert {line.font for line in lines} == {simple_view.LARGE_STYLE.font}
+        assert not list(find_text_problems(drawn, context.width, height))
+        counts.append(len(lines))
+    assert counts[0] == 4 > counts[1]
