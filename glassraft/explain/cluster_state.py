@@ -67,8 +67,11 @@ class ClusterState:
 
     def reaches(self, one: int, other: int) -> bool:
         """Return whether both nodes are running and no injected fault blocks their messages in either direction."""
-        is_cut = self.is_cut(one, other) or self.is_cut(other, one)
-        return one in self.running and other in self.running and not is_cut
+        return self.can_send(one, other) and self.can_send(other, one)
+
+    def can_send(self, src: int, dst: int) -> bool:
+        """Return whether messages from `src` arrive at `dst`, even if the replies do not."""
+        return src in self.running and dst in self.running and not self.is_cut(src, dst)
 
     def is_cut(self, src: int, dst: int) -> bool:
         """Return whether an injected network fault on either node blocks all messages from `src` to `dst`."""
@@ -83,6 +86,10 @@ class ClusterState:
     def heard_by(self, id: int) -> list[int]:
         """Return the voting members that the given node can exchange messages with, including that node."""
         return [voter for voter in self.node(id).members if voter == id or self.reaches(id, voter)]
+
+    def find_nodes_in_later_term(self, term: int) -> set[int]:
+        """Return the nodes that reject the requests of `term` as stale (§5.1)."""
+        return {id for id, node in self.nodes.items() if node.term > term}
 
 
 def has_entry(node: ReplayedNode, index: int, term: int) -> bool:

@@ -51,10 +51,11 @@ def why_not_committed(moment: ClusterState, index: int, term: int, node: int | N
         elif index < leader.first_log_index:
             mismatch = f"n{leader.id}'s log starts at index {leader.first_log_index}"
         leader_has_entry = Condition("the leader has the entry", False, mismatch, "§5.3")
+        effect = f"n{leader.id} overwrites any that conflict with it."
+        if term > leader.term or _is_deposed(moment, leader):
+            effect = f"n{leader.id}'s term is stale, so the next leader's log decides."
         return build_answer(
-            question,
-            [has_leader, leader_has_entry],
-            f"A leader commits only entries in its own log. n{leader.id} overwrites any that conflict with it.",
+            question, [has_leader, leader_has_entry], f"A leader commits only entries in its own log. {effect}"
         )
     leader_has_entry = Condition("the leader has the entry", True, f"n{leader.id}", "§5.3")
     learners = [id for id in leader.learners if leader.match_index.get(id, 0) >= index]
@@ -64,6 +65,11 @@ def why_not_committed(moment: ClusterState, index: int, term: int, node: int | N
     return build_answer(
         question, [has_leader, leader_has_entry, *_build_commit_conditions(moment, leader, index, term)], conclusion
     )
+
+
+def _is_deposed(cluster: ClusterState, leader: ReplayedNode) -> bool:
+    """Return whether so many voters are in a later term that no majority accepts the leader's requests."""
+    return not is_majority(set(leader.members) - cluster.find_nodes_in_later_term(leader.term), leader.members)
 
 
 def is_committed(cluster: ClusterState, index: int, term: int) -> bool:
@@ -161,12 +167,13 @@ def _describe_commit_blocker(cluster: ClusterState, leader: ReplayedNode, index:
         if first is None:
             return f"n{leader.id} has no entry from term {leader.term} yet. Committing one will commit this entry too."
         wanted = first
-    lacking = [voter for voter in leader.members if voter not in find_acknowledging_voters(leader, wanted)]
-    if not is_majority(cluster.heard_by(leader.id), leader.members):
+    acknowledged = find_acknowledging_voters(leader, wanted)
+    lacking = [voter for voter in leader.members if voter not in acknowledged]
+    if not is_majority([*acknowledged, *cluster.heard_by(leader.id)], leader.members):
         return f"{describe_unreachable_majority(cluster, leader)}."
-    if not lacking or is_majority(find_acknowledging_voters(leader, wanted), leader.members):
+    if is_majority(acknowledged, leader.members):
         return f"All conditions are met. n{leader.id} is about to commit it."
-    count = majority_size(leader.members) - len(find_acknowledging_voters(leader, wanted))
+    count = majority_size(leader.members) - len(acknowledged)
     reasons = "; ".join(_describe_missing_acks(cluster, leader, lacking, wanted))
     more_nodes = format_count(count, "more node")
     subject = f"entry {wanted}" if wanted != index else "it"
@@ -179,9 +186,9 @@ def describe_unreachable_majority(cluster: ClusterState, leader: ReplayedNode) -
     """Describe a leader that cannot reach a majority: whom it can reach, and how many nodes it needs."""
     reached, voters = cluster.heard_by(leader.id), leader.members
     others = f"only {format_node_list(set(reached) - {leader.id})}" if set(reached) - {leader.id} else "no other voter"
-    return (
-        f"n{leader.id} can reach {others}, so it has {len(reached)} of {len(voters)} and needs {majority_size(voters)}"
-    )
+    loses_replies = any(cluster.can_send(leader.id, voter) for voter in voters if voter not in reached)
+    verb = "gets replies from" if loses_replies else "can reach"
+    return f"n{leader.id} {verb} {others}, so it has {len(reached)} of {len(voters)} and needs {majority_size(voters)}"
 
 
 def _describe_missing_acks(cluster: ClusterState, leader: ReplayedNode, voters: Iterable[int], index: int) -> list[str]:
@@ -200,8 +207,15 @@ def _missing_ack_reason_template(cluster: ClusterState, leader: ReplayedNode, vo
     """Return why a voter has not acknowledged an entry, as a template with fields for names and plurals."""
     if voter not in cluster.running:
         return f"{{who}} {{be}} {cluster.availability(voter)}"
-    if not cluster.reaches(leader.id, voter):
-        return "{who} {be} partitioned from the leader"
+    if cluster.is_cut(leader.id, voter):
+        is_two_way = cluster.is_cut(voter, leader.id)
+        return "{who} {be} partitioned from the leader" if is_two_way else "requests to {who} are dropped"
+    if cluster.is_cut(voter, leader.id):
+        return "replies from {who} are dropped"
+    if cluster.node(voter).term > leader.term:
+        return f"{{who}} {{be}} in a higher term and will reject n{leader.id}'s requests"
+    if index < leader.first_log_index:
+        return "{who} will receive it in a snapshot"
     in_flight = [(message.src, message.dst, message.term, message.contents) for message in cluster.under_way]
     if has_entry(cluster.node(voter), index, leader.term_at(index)):
         if any(
@@ -252,16 +266,16 @@ def _why_node_is_unaware_of_commit(cluster: ClusterState, index: int, term: int,
     node, leader = cluster.node(id), cluster.leader
     question = f"Why does n{id} not know that entry {index} is committed?"
     is_running = Condition("it is running", id in cluster.running)
-    unavailable = f"n{id} is {cluster.availability(id)}. It will learn of the commit when it is back."
-    if leader is None:
+    unavailable = f"n{id} is {cluster.availability(id)}. It cannot learn of the commit until it is back."
+    if leader is None or leader.term < node.term or (leader.commit_index < index and _is_deposed(cluster, leader)):
         has_leader = Condition("there is a leader", False, _describe_highest_term_candidate(cluster), "§5.3")
+        if leader is not None:
+            has_leader = Condition("the leader's term is not stale", False, f"n{leader.id}, term {leader.term}", "§5.1")
         waiting = f"n{id} will learn of the commit once the next leader has committed an entry from its own term."
         return build_answer(question, [is_running, has_leader], waiting if is_running.holds else unavailable)
     members = leader.members + leader.learners
     is_member = Condition("it is a member", id in members, format_node_set(members), "diss. §4.1")
-    is_reachable = Condition(
-        "the leader can reach it", id == leader.id or cluster.reaches(id, leader.id), f"n{leader.id}", "§5.3"
-    )
+    is_reachable = Condition("the leader can reach it", cluster.can_send(leader.id, id), f"n{leader.id}", "§5.3")
     is_stored = Condition(
         "it has the entry", has_entry(node, index, term), _describe_entry_at_index(node, index), "§5.3"
     )
@@ -271,12 +285,18 @@ def _why_node_is_unaware_of_commit(cluster: ClusterState, index: int, term: int,
         is_member: f"n{id} is not a member, so n{leader.id} sends it no AppendEntries.",
         is_reachable: f"n{id} will learn of the commit once n{leader.id} can reach it.",
         is_stored: f"n{id} must store the entry first: {_describe_missing_acks(cluster, leader, [id], index)[0]}.",
-        is_notified: f"The next AppendEntries from n{leader.id} carries the new commitIndex."
-        if leader.commit_index >= index
-        else f"n{leader.id} is a new leader and must first commit an entry from its own term.",
+        is_notified: _describe_missing_commit_index(cluster, leader, id, index),
     }
     conclusion = next(text for condition, text in conclusions.items() if condition.holds is False)
     return build_answer(question, list(conclusions), conclusion)
+
+
+def _describe_missing_commit_index(cluster: ClusterState, leader: ReplayedNode, id: int, index: int) -> str:
+    if leader.commit_index < index:
+        return f"n{leader.id} is a new leader and must first commit an entry from its own term."
+    if cluster.is_cut(id, leader.id) and leader.match_index.get(id, 0) < index:
+        return f"n{id}'s replies are dropped, so n{leader.id} does not know that n{id} has the entry."
+    return f"The next AppendEntries from n{leader.id} carries the new commitIndex."
 
 
 def _describe_entry_at_index(node: ReplayedNode, index: int) -> str:

@@ -14,7 +14,7 @@ from glassraft.explain.node_id_formatting import (
 )
 from glassraft.explain.observations import for_student_code, observe_node
 from glassraft.explain.reachable_state_search import ClusterStateSearch, SimplifiedServer
-from glassraft.explain.votes import describe_missing_vote
+from glassraft.explain.votes import describe_missing_vote, find_votes_in_flight, is_vote_request_in_flight
 from glassraft.util.plurals import format_count
 
 
@@ -98,8 +98,7 @@ def why_not_leader(moment: ClusterState, id: int) -> Answer:
 def why_campaigning(moment: ClusterState, id: int, rule: str) -> Answer:
     """Explain why the node has just started an election. `rule` names the rule that triggered it."""
     node = moment.node(id)
-    waited = f"{node.timer_duration:.2f} s" if node.timer_duration else ""
-    conditions = [Condition("its election timeout elapsed without a heartbeat", True, waited, "§5.2")]
+    conditions = [Condition("its election timeout elapsed without a heartbeat", True, section="§5.2")]
     if rule == "majority_would_vote":
         conditions.append(Condition("a majority granted its PreVote", True, section="diss. §9.6"))
     if rule == "leader_wants_it":
@@ -162,8 +161,9 @@ def _describe_election_timer(cluster: ClusterState, node: ReplayedNode) -> str:
 def _describe_waiting_follower(cluster: ClusterState, node: ReplayedNode) -> str:
     leader = node.leader_id
     if leader is None:
-        return f"n{node.id} knows of no leader. It will start an election when its election timeout elapses."
-    if cluster.reaches(node.id, leader) and cluster.node(leader).role == "leader":
+        action = "ask for pre-votes" if node.settings.get("pre_vote") else "start an election"
+        return f"n{node.id} knows of no leader. It will {action} when its election timeout elapses."
+    if cluster.can_send(leader, node.id) and cluster.node(leader).role == "leader":
         silent_s = cluster.now - node.timer_started
         contact = (
             f"last received a heartbeat {silent_s:.1f} s ago"
@@ -204,20 +204,41 @@ def _describe_lost_election(cluster: ClusterState, node: ReplayedNode) -> str:
     winner = next((each.id for each in cluster.nodes.values() if (each.role, each.term) == ("leader", term)), None)
     if winner is not None:
         return f"n{winner} has won term {term}."
-    candidates = [id for id, each in cluster.nodes.items() if (each.role, each.term) == ("candidate", term)]
-    can_win = [id for id in candidates if _can_win_current_term(cluster, space, id)]
-    if node.id in can_win:
+    server = space.servers[node.id]
+    voters = space.voters(server)
+    if _could_collect_majority(cluster, space, node.id):
         return ""
-    if can_win:
+    supporters = set(space.find_willing_voters(space.servers, server))
+    last = (node.last_term, node.last_index)
+    not_ahead = [id for id in voters if (cluster.node(id).last_term, cluster.node(id).last_index) <= last]
+    if not is_majority(not_ahead, voters):
+        return "It cannot win: too many voters have a more up-to-date log."
+    rivals = [id for id in _find_candidates_in_term(cluster, term) if id != node.id]
+    if can_win := [id for id in rivals if _can_win_with_messages_in_flight(cluster, space, id)]:
         return f"It can no longer win term {term}, but {format_node_list(can_win)} can."
-    return f"Split vote: no candidate can win term {term}. The next election will be for term {term + 1}."
+    is_latest_term = not cluster.find_nodes_in_later_term(term) & set(cluster.heard_by(node.id))
+    is_blocked_by_votes = is_majority(supporters - cluster.find_nodes_in_later_term(term), voters)
+    is_split = rivals and not any(_could_collect_majority(cluster, space, id) for id in rivals)
+    if is_latest_term and is_blocked_by_votes and is_split:
+        return f"Split vote: no candidate can win term {term}. The next election will be for term {term + 1}."
+    return f"It can no longer win term {term}."
 
 
-def _can_win_current_term(cluster: ClusterState, space: ClusterStateSearch, id: int) -> bool:
-    node, server = cluster.node(id), space.servers[id]
-    free = [
-        voter
-        for voter in space.find_willing_voters(space.servers, server)
-        if space.servers[voter].can_vote_for(node.term, id)
-    ]
-    return is_majority({*node.votes_granted, *free}, space.voters(server))
+def _find_available_voters(space: ClusterStateSearch, id: int) -> list[int]:
+    """Return the voters whose logs, terms and earlier votes allow a vote for the candidate in its current term."""
+    server = space.servers[id]
+    willing = space.find_willing_voters(space.servers, server)
+    return [voter for voter in willing if space.servers[voter].can_vote_for(server.term, id)]
+
+
+def _could_collect_majority(cluster: ClusterState, space: ClusterStateSearch, id: int) -> bool:
+    """Return whether the candidate could win its current term if no node crashed and no message were lost."""
+    votes = {*cluster.node(id).votes_granted, *find_votes_in_flight(cluster, id), *_find_available_voters(space, id)}
+    return is_majority(votes, space.voters(space.servers[id]))
+
+
+def _can_win_with_messages_in_flight(cluster: ClusterState, space: ClusterStateSearch, id: int) -> bool:
+    server = space.servers[id]
+    asked = [voter for voter in _find_available_voters(space, id) if is_vote_request_in_flight(cluster, id, voter)]
+    votes = {*server.votes, *find_votes_in_flight(cluster, id), *asked}
+    return server.role == "candidate" and is_majority(votes, space.voters(server))

@@ -3,7 +3,7 @@
 from glassraft.events import ReplayedNode
 from glassraft.explain.cluster_state import ClusterState, is_majority
 from glassraft.explain.commit import describe_unreachable_majority
-from glassraft.explain.node_id_formatting import Answer, Condition, build_answer, format_tally
+from glassraft.explain.node_id_formatting import Answer, Condition, build_answer, format_node_list, format_tally
 from glassraft.explain.observations import for_student_code, observe_node
 
 
@@ -30,14 +30,13 @@ def why_read_waits(moment: ClusterState, id: int) -> Answer:
         f"latest: term {committed_term}" if committed_term else "none yet",
         "§8",
     )
-    answered = [voter for voter in node.members if voter == id or _has_acked_latest_heartbeat(moment, node, voter)]
-    description = (
-        "a majority or its lease confirms it is leader"
-        if node.settings.get("lease_reads")
-        else "a majority confirms it is still leader"
-    )
+    # Earlier replies prove nothing: only heartbeats that are sent after the read arrives can confirm it.
+    confirming = set(moment.heard_by(id)) - moment.find_nodes_in_later_term(node.term)
     confirmed = Condition(
-        description, is_majority(answered, node.members), format_tally(answered, node.members), "diss. §6.4"
+        "a majority can confirm it is still leader",
+        is_majority(confirming, node.members),
+        format_tally(confirming, node.members),
+        "diss. §6.4",
     )
     applied = Condition(
         "lastApplied has reached commitIndex",
@@ -48,29 +47,34 @@ def why_read_waits(moment: ClusterState, id: int) -> Answer:
     conditions = [is_running, is_leader, own_term_committed, confirmed, applied]
     if not own_term_committed.holds:
         return build_answer(question, conditions, f"n{id} does not know yet which entries earlier leaders committed.")
+    open_question = f"Can n{id} serve a read?"
     if not confirmed.holds:
-        return build_answer(
-            question, conditions, f"A newer leader may exist. {_describe_missing_replies(moment, node)}."
-        )
+        cause = _describe_rejecting_peers(moment, node) or describe_unreachable_majority(moment, node)
+        if _may_hold_lease(moment, node):
+            return build_answer(open_question, conditions, f"Only if its lease has not expired yet. {cause}.")
+        return build_answer(question, conditions, f"A newer leader may exist. {cause}.")
     if not applied.holds:
         return build_answer(question, conditions, f"n{id} must first apply the entries committed before the read.")
-    return Answer(f"Can n{id} serve a read?", tuple(conditions), "Yes, immediately.")
+    return build_answer(open_question, conditions, _describe_when_read_is_served(moment, node))
 
 
-def _describe_missing_replies(cluster: ClusterState, node: ReplayedNode) -> str:
-    if is_majority(cluster.heard_by(node.id), node.members):
-        return f"n{node.id} is waiting for replies to its heartbeats"
-    return describe_unreachable_majority(cluster, node)
+def _may_hold_lease(cluster: ClusterState, leader: ReplayedNode) -> bool:
+    """Return whether a read lease is possible. Events do not record its end, but it ends before the next election."""
+    is_replaced = any(cluster.node(id).role == "leader" for id in cluster.find_nodes_in_later_term(leader.term))
+    return bool(leader.settings.get("lease_reads")) and not is_replaced
 
 
-def _has_acked_latest_heartbeat(cluster: ClusterState, leader: ReplayedNode, voter: int) -> bool:
-    """Return whether the leader has received the voter's reply to the latest AppendEntries sent to it."""
-    reply = leader.heard.get(voter)
-    if reply is None or reply.kind != "AppendEntriesReply" or reply.term != leader.term:
-        return False
-    rounds = [
-        message.contents.round
-        for message in cluster.messages.values()
-        if (message.src, message.dst, message.kind, message.term) == (leader.id, voter, "AppendEntries", leader.term)
-    ]
-    return reply.contents.round >= max(rounds, default=0)
+def _describe_rejecting_peers(cluster: ClusterState, leader: ReplayedNode) -> str:
+    """Name the peers whose next reply makes the leader step down, or return "" if there are none."""
+    peers = cluster.find_nodes_in_later_term(leader.term) & set(cluster.heard_by(leader.id))
+    return f"{format_node_list(peers)} will reply with a higher term, so n{leader.id} will step down" if peers else ""
+
+
+def _describe_when_read_is_served(cluster: ClusterState, leader: ReplayedNode) -> str:
+    if leader.members == [leader.id]:
+        return "Yes, immediately."
+    if rejection := _describe_rejecting_peers(cluster, leader):
+        return f"Not for long: {rejection}."
+    if _may_hold_lease(cluster, leader):
+        return "Yes: immediately while its lease is valid, and otherwise after a new round of heartbeats."
+    return "Yes, once a majority has replied to a new round of heartbeats."

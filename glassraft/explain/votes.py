@@ -111,7 +111,7 @@ def why_rejected(moment: ClusterState, message: str) -> Answer:
         )
     request = record if record is not reply else _find_request_for_reply(moment, reply)
     is_pipelined = request is not None and _follows_missing_batch(moment, request, reply)
-    return _explain_vote_or_append_reply(request, reply, is_pipelined=is_pipelined)
+    return _explain_vote_or_append_reply(moment, request, reply, is_pipelined=is_pipelined)
 
 
 def _follows_missing_batch(moment: ClusterState, request: MessageRecord, reply: MessageRecord) -> bool:
@@ -145,20 +145,32 @@ def why_voted(
         "", "RequestVoteReply", voter, candidate, node.term, moment.now, fields=fields, why=rule, voter=voter_state
     )
     return _explain_vote_or_append_reply(
-        last_message if last_message is not None and last_message.kind == "RequestVote" else None, reply
+        moment, last_message if last_message is not None and last_message.kind == "RequestVote" else None, reply
     )
+
+
+def _find_checked_rules(
+    cluster: ClusterState, request: MessageRecord | None, reply: MessageRecord
+) -> Mapping[str, RaftReceiverRuleWording]:
+    """Return the rules that the receiver is known to apply to this request, in order."""
+    if reply.kind != "RequestVoteReply":
+        return APPEND_ENTRIES_WORDING_BY_RULE
+    if reply.contents.pre_vote:
+        return PRE_VOTE_WORDING_BY_RULE
+    # An active leader matters only with check-quorum, and never in a leadership transfer (diss. §4.2.3).
+    may_be_transfer = request is None or request.contents_as(RequestVote).transfer
+    is_sticky = cluster.node(reply.src).settings.get("check_quorum") and not may_be_transfer
+    if is_sticky or reply.why == "leader_is_alive":
+        return VOTE_WORDING_BY_RULE
+    return {name: rule for name, rule in VOTE_WORDING_BY_RULE.items() if name != "leader_is_alive"}
 
 
 def _explain_vote_or_append_reply(
-    request: MessageRecord | None, reply: MessageRecord, *, is_pipelined: bool = False
+    cluster: ClusterState, request: MessageRecord | None, reply: MessageRecord, *, is_pipelined: bool = False
 ) -> Answer:
     """Explain which checks a request passed and, if it was rejected, which one it failed."""
     is_vote = reply.kind == "RequestVoteReply"
-    rules = (
-        (PRE_VOTE_WORDING_BY_RULE if reply.contents.pre_vote else VOTE_WORDING_BY_RULE)
-        if is_vote
-        else APPEND_ENTRIES_WORDING_BY_RULE
-    )
+    rules = _find_checked_rules(cluster, request, reply)
     vote = "pre-vote" if reply.contents.pre_vote else "vote"
     action = f"deny n{reply.dst} its {vote}" if is_vote else f"reject n{reply.dst}'s AppendEntries"
     contents = reply.contents
@@ -193,7 +205,7 @@ def _describe_rejection_effect(request: MessageRecord | None, reply: MessageReco
     voter, requester = f"n{reply.src}", f"n{reply.dst}"
     match reply.why:
         case "term_is_stale":
-            return f"{requester}'s term is stale. The reply makes it a follower in term {reply.term}."
+            return f"The request's term is stale. {requester} steps down if the reply's term {reply.term} is new to it."
         case "log_holds_previous_entry" if is_pipelined:
             return f"This batch was pipelined behind one that was late or lost. {requester} sends the entries again."
         case "log_holds_previous_entry":
@@ -208,6 +220,8 @@ def _describe_rejection_effect(request: MessageRecord | None, reply: MessageReco
             return f"{voter} denies votes while it is in contact with a leader, which prevents needless elections."
         case "may_grant_pre_vote":
             return f"{requester} must try again with a higher term."
+        case "log_reaches_joining":
+            return f"{voter} does not vote until its log reaches the point at which it joined the cluster."
         case _:
             return f"{voter} does not vote until it has received the cluster's membership."
 
@@ -251,6 +265,21 @@ def describe_missing_vote(cluster: ClusterState, candidate: int, voter: int, pre
     if request is None and _has_message_recorded_before_time(cluster, cluster.node(candidate).timer_started):
         return "request not sent yet"
     return _describe_vote_request_outcome(cluster, voter, request)
+
+
+def find_votes_in_flight(cluster: ClusterState, candidate: int) -> set[int]:
+    """Return the voters whose votes for the candidate's current term are granted but have not arrived."""
+    wanted = ("RequestVoteReply", candidate, cluster.node(candidate).term)
+    return {
+        reply.src
+        for reply in cluster.under_way
+        if (reply.kind, reply.dst, reply.term) == wanted
+        if reply.contents_as(RequestVoteReply).granted and not reply.contents.pre_vote
+    }
+
+
+def is_vote_request_in_flight(cluster: ClusterState, candidate: int, voter: int) -> bool:
+    return _find_last_vote_request(cluster, candidate, voter, pre_vote=False) in cluster.under_way
 
 
 def _has_message_recorded_before_time(cluster: ClusterState, timestamp: float) -> bool:

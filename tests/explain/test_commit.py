@@ -165,7 +165,7 @@ def test_follower_learns_of_commit_only_with_next_message(make_cluster_from: Mak
     assert why_not_committed(cluster.cluster_state(), 2, 1, node=1).question == "Is entry 2 committed?"
     cluster.run("crash n3")
     answer = why_not_committed(cluster.cluster_state(), 2, 1, node=3)
-    assert answer.conclusion == "n3 is down. It will learn of the commit when it is back."
+    assert answer.conclusion == "n3 is down. It cannot learn of the commit until it is back."
     assert [each.holds for each in answer.conditions] == [False, None, None, None, None]
 
 

@@ -26,7 +26,7 @@ def test_read_waits_while_leader_cannot_reach_majority(make_cluster_from: MakeHa
         heartbeat n1
     """)
     answer = why_read_waits(cluster.cluster_state(), 1)
-    assert condition_rows(answer)[3] == ("a majority confirms it is still leader", False, "n1 n2: 2 of 5")
+    assert condition_rows(answer)[3] == ("a majority can confirm it is still leader", False, "n1 n2: 2 of 5")
     assert answer.section == "diss. §6.4"
     assert answer.conclusion == "A newer leader may exist. n1 can reach only n2, so it has 2 of 5 and needs 3."
     assert why_read_waits(cluster.cluster_state(), 3).conclusion == (
@@ -34,7 +34,10 @@ def test_read_waits_while_leader_cannot_reach_majority(make_cluster_from: MakeHa
     )
     cluster.run("heal\nheartbeat n1")
     answered = why_read_waits(cluster.cluster_state(), 1)
-    assert (answered.question, answered.conclusion) == ("Can n1 serve a read?", "Yes, immediately.")
+    assert (answered.question, answered.conclusion) == (
+        "Can n1 serve a read?",
+        "Yes, once a majority has replied to a new round of heartbeats.",
+    )
 
 
 def test_pre_vote_reveals_current_term_of_sender_not_proposed_term(make_cluster_from: MakeHarness) -> None:

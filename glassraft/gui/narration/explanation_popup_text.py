@@ -100,7 +100,10 @@ def _describe_electable_nodes(state: ClusterState) -> str:
     chances = compute_election_chances(state)
     now = [chance.node for chance in chances if chance.now]
     later = [chance.node for chance in chances if chance.later and not chance.now]
-    text = f"{format_node_list(now) if now else 'No node'} could win an election now."
+    leader = state.leader
+    is_sticky = leader is not None and (leader.settings.get("pre_vote") or leader.settings.get("check_quorum"))
+    when = "once the voters have no active leader" if now and is_sticky else "now"
+    text = f"{format_node_list(now) if now else 'No node'} could win an election {when}."
     if later:
         text += f" With all nodes running and connected, {format_node_list(later)} could{' too' if now else ''}."
     return text
