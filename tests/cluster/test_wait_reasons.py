@@ -36,7 +36,7 @@ def test_why_explains_job_blocked_by_max_running(
         f"Queue {UNUSUAL_QUEUE_NAME!r} has reached its concurrency limit (1 of 1 running): a job must finish first."
     )
     response = json.loads(why(first, "--json")[1])
-    assert response["conclusion"].startswith("No: w1 has been running it for")
+    assert response["conclusion"].startswith("No: w1 claimed it")
     assert [each["holds"] for each in response["conditions"]] == [True] * 3
     status, text = why("c16j00")
     assert (status, text.count("\n")) == (2, 1)

@@ -36,7 +36,7 @@ def test_why_reports_missing_busy_and_quiet_workers(
     monkeypatch.setattr(worker_registry, "WORKER_DISCOVERY_PERIOD_S", 0.0)
     assert explain(single_node, first) == [condition, False, "No worker is polling queue 'default': start one."]
     single_node.call("Take", SESSION, 1, 1, "w1", '["default"]', 1, 30_000, 0)
-    assert explain(single_node, first)[2].startswith("No: w1 has been running it for")
+    assert explain(single_node, first)[2].startswith("No: w1 claimed it")
     assert explain(single_node, second)[:2] == ["one of those workers has a free slot", False]
     single_node.call("QuietWorker", "w1", True)
     conclusion = "All workers of queue 'default' are quiet and do not claim jobs: w1."

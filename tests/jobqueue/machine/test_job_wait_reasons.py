@@ -297,7 +297,8 @@ def test_running_and_finished_jobs_are_reported_as_not_waiting(queue: QueueDrive
     expected = "No: it was cancelled 12 s ago: cancelled on request. No worker ever claimed it."
     assert explain_waiting(queue, cancelled).conclusion == expected
     answer = explain_waiting(queue, running)
-    assert answer.conclusion == "No: w3 has been running it for 12 s."
+    caveat = "If the worker has died, the job stays claimed until its lease expires."
+    assert answer.conclusion == f"No: w3 claimed it 12 s ago. {caveat}"
     assert [(each.words, each.values) for each in answer.conditions] == [
         ("the job has been submitted", "12 s ago"),
         ("a worker has claimed it", "w3, attempt 1 of 1"),
@@ -307,7 +308,7 @@ def test_running_and_finished_jobs_are_reported_as_not_waiting(queue: QueueDrive
     queue.pass_time(1_000)
     assert (
         explain_waiting(queue, running).conclusion
-        == "No: w3 has been running it for 13 s. Cancellation was requested 1 s ago."
+        == f"No: w3 claimed it 13 s ago. Cancellation was requested 1 s ago. {caveat}"
     )
 
 
@@ -386,3 +387,22 @@ def apply_random_step(queue: QueueDriver, rng: random.Random) -> str:
         case _:
             queue.tick(rng.randint(1, 3_000))
             return "time"
+
+
+@pytest.mark.parametrize("cause", ["delay", "rate", "partition_rate", "idle cluster"])
+@pytest.mark.parametrize("deadline_in_ms", [30_000, 60_000, 60_001])
+def test_no_start_is_promised_at_or_after_the_deadline(queue: QueueDriver, cause: str, deadline_in_ms: int) -> None:
+    """Each cause keeps the job from starting for a minute."""
+    start_ms = queue.now_ms + 60_000
+    if cause.endswith("rate"):
+        queue.set_queue(**{cause: [1, 60_000]})
+        queue.submit(partition="a")
+        queue.complete(*queue.take_one())
+    delay_ms = 60_000 if cause == "delay" else 0
+    job = queue.submit(partition="a", delay_ms=delay_ms, deadline_ms=queue.now_ms + deadline_in_ms)
+    if cause == "idle cluster":
+        queue.pass_time(60_000)
+    conclusion = explain_waiting(queue, job, awaited=True).conclusion
+    queue.tick(start_ms - queue.now_ms)
+    queue.take()
+    assert queue.get(job)["state"] == ("cancelled" if "deadline" in conclusion else "running")

@@ -78,7 +78,7 @@ class WaitExplanationContext(NamedTuple):
     """The leader's information about time, the log and workers that is not in the queue's tables."""
 
     now_ms: int
-    """The current cluster time, used only to phrase durations. Conditions are tested at the last command's time."""
+    """The current cluster time, for durations and predictions. Conditions are tested at the last command's time."""
     last_index: int
     """Index of the last log entry, whether or not it has been applied."""
     get_workers: Callable[[str], QueueWorkerAvailability]
@@ -91,6 +91,8 @@ class _StartCondition(NamedTuple):
 
     condition: Condition
     conclusion: str = ""
+    earliest_start_ms: int = 0
+    """The cluster time before which the condition cannot be met, or 0 if none is known."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -138,10 +140,26 @@ def explain_why_job_waits(
     ]
     unmet = [check for check in checks if check.condition.holds is False]
     unknown = [check for check in checks if check.condition.holds is None]
-    conclusion = next(
+    conclusion = _describe_missed_deadline(context, unmet) or next(
         (check.conclusion for check in unmet + unknown), "Nothing is blocking the job: a worker is about to claim it."
     )
     return build_answer(f"Why is job {id_string} waiting?", [check.condition for check in checks], conclusion)
+
+
+def _describe_missed_deadline(context: _JobToExplain, unmet: Sequence[_StartCondition]) -> str:
+    """Describe why the job cannot start before its deadline, or return "" if it may."""
+    deadline_ms, rules = context.job.deadline_ms, context.store.rules
+    if deadline_ms is None:
+        return ""
+    if rules.deadline_has_passed(deadline_ms, max(context.view.now_ms, context.store.now_ms)):
+        return "The job's deadline has passed, so no further attempt will start."
+    for check in unmet:
+        if rules.deadline_has_passed(deadline_ms, check.earliest_start_ms):
+            return (
+                f"The job will miss its deadline in {context.format_time_until(deadline_ms)}: "
+                f"it must wait {context.format_time_until(check.earliest_start_ms)} until {check.condition.words}."
+            )
+    return ""
 
 
 def explain_missing_job(store: Store, job_id: int, last_index: int) -> str:
@@ -178,10 +196,12 @@ def _explain_running_job(context: _JobToExplain, id_string: str, submitted: Cond
     holds = Condition(
         "its lease is valid", left_ms > 0, f"{format_duration_ms(left_ms)} left" if left_ms > 0 else "expired"
     )
-    conclusion = f"No: {job.worker} has been running it for {context.format_time_since(taken_ms)}."
+    conclusion = f"No: {job.worker} claimed it {context.format_time_since(taken_ms)} ago."
     if job.cancel_requested_ms is not None:
         conclusion += f" Cancellation was requested {context.format_time_since(job.cancel_requested_ms)} ago."
-    if not holds.holds:
+    if holds.holds:
+        conclusion += " If the worker has died, the job stays claimed until its lease expires."
+    else:
         conclusion += " The worker has not renewed its lease, so it is about to lose the job."
     return Answer(f"Is job {id_string} waiting?", (submitted, taken, holds), conclusion)
 
@@ -248,12 +268,12 @@ def _check_dependencies_and_start_time(context: _JobToExplain) -> Iterator[_Star
     yield _StartCondition(
         Condition("its start time has been reached", is_due, left),
         "" if is_due else _describe_job_start_delay(context, left),
+        job.at_ms,
     )
     if job.deadline_ms is not None:
         is_late = store.rules.deadline_has_passed(job.deadline_ms, store.now_ms)
         yield _StartCondition(
-            Condition("its deadline has not passed", not is_late, f"in {context.format_time_until(job.deadline_ms)}"),
-            "The job's deadline has passed, so no further attempt will start.",
+            Condition("its deadline has not passed", not is_late, f"in {context.format_time_until(job.deadline_ms)}")
         )
 
 
@@ -351,6 +371,7 @@ def _check_rate_limit(
             Condition(label, count_jobs_allowed_by_rate_limit(bucket, now_ms) > 0, rate),
             f"{name} has reached its rate limit ({rate}): "
             f"the next job can start in {context.format_time_until(next_token_ms)}.",
+            next_token_ms,
         )
 
 
