@@ -17,7 +17,7 @@ from glassraft.gui.state.job_summary import describe_job
 from glassraft.gui.state.playground_state import PlaygroundDisplayState
 from glassraft.gui.state.recent_jobs import RecentJob
 from glassraft.gui.state.summary import summarise
-from glassraft.gui.surface import PointerPressed, WindowRequest
+from glassraft.gui.surface import PointerPressed, PointerReleased, WindowRequest
 from glassraft.gui.windows.simulated import SimulatedWindows
 from glassraft.learning.course import read_lessons_by_id
 from glassraft.learning.progress import LearnerProgress
@@ -126,6 +126,7 @@ def test_second_click_of_a_double_click_does_nothing(simple_window, fake_control
     driver, _ = simple_window
     region = next(each.region for each in driver.window.panels.clickable_areas["cluster"] if each.target == ("node", 1))
     driver.window.surface.send(PointerPressed("cluster", region.x0 + 30, region.y0 + 30, is_double=True))
+    driver.window.surface.send(PointerReleased("cluster", region.x0 + 30, region.y0 + 30))
     driver.wait_for_frames(2)
     assert (fake_controls.calls, driver.screen.menu_items()) == ([], {})
 

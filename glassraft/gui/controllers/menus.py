@@ -15,13 +15,14 @@ from glassraft.gui.surface import MenuItem
 
 
 def node_action_menu_items(id: int, runner: UserActionRunner) -> Sequence[MenuItem]:
-    """Return a menu item for each action that is possible on a node."""
-    return [
-        MenuItem(f"{action.label} n{id}", partial(runner.run_on_node, action, id), key.label)
-        for key in KEY_BINDINGS
-        for action in key.node_actions
-        if runner.can_run_on_node(action, id)[0]
-    ]
+    """Return a menu item for each action that is possible on a node. A key runs the first of its possible actions."""
+    items = []
+    for key in KEY_BINDINGS:
+        possible = [action for action in key.node_actions if runner.can_run_on_node(action, id)[0]]
+        for action in possible:
+            shortcut = key.label if action is possible[0] else ""
+            items.append(MenuItem(f"{action.label} n{id}", partial(runner.run_on_node, action, id), shortcut))
+    return items
 
 
 def node_inspection_menu_items(id: int, question: str, press: Callable[[str], None]) -> Sequence[MenuItem]:

@@ -15,7 +15,7 @@ from typing import Literal, NamedTuple
 from glassraft.errors import GlassraftError
 from glassraft.events.network_fault_types import LinkFault
 from glassraft.explanation_types import Answer
-from glassraft.gui.controllers.base import ClusterControls, NodeOperation
+from glassraft.gui.controllers.base import ClusterControls, NetworkLink, NodeOperation
 from glassraft.gui.event_sources.base import wall_clock
 from glassraft.gui.state.cluster_model import ClusterModel
 from glassraft.gui.state.user_requests import SLOW_ACTION_THRESHOLD_S, RequestKind, begin_request
@@ -124,19 +124,18 @@ class UserActionRunner:
 
     def can_run_on_node(self, action: NodeAction, id: int) -> tuple[bool, str]:
         """Return whether an action on a node is currently possible, and the reason if not."""
-        leader, links = self._model.leader, self._model.network_links_of_node(id)
-        cut = [link for link in links if self._model.is_link_cut(*link)]
+        leader = self._model.leader
         match action.name:
             case "make_leader" | "remove" if self._model.node_availability(id) == "outside":
                 return False, "it is not a member"
             case "make_leader" if leader is not None and leader.id == id:
                 return False, "it is already the leader"
-            case "make_leader" if links and cut == list(links):
+            case "make_leader" if self._is_isolated(id):
                 return False, "it is isolated"
-            case "cut" if cut:
-                return False, "it already has a cut link"
-            case "connect" if not cut:
-                return False, "none of its links is cut"
+            case "cut" if self._is_isolated(id):
+                return False, "it is already isolated"
+            case "connect" if not any(self._model.is_link_cut(*link) for link in self._links_to_reconnect(id)):
+                return False, "it is already connected"
             case "cut" | "connect":
                 return self._controls.can_perform_operation("set_links", 0)
             case "open_log":
@@ -145,18 +144,29 @@ class UserActionRunner:
             case name:
                 return self._controls.can_perform_operation(name, id)
 
+    def _is_isolated(self, id: int) -> bool:
+        """Return whether a node's links are all cut, apart from any that no running node could cut."""
+        model = self._model
+        links = model.network_links_of_node(id)
+        uncut = [link for link in links if not model.is_link_cut(*link)]
+        return uncut != links and not any(model.node_availability(end) == "running" for link in uncut for end in link)
+
+    def _links_to_reconnect(self, id: int) -> Sequence[NetworkLink]:
+        """Return the links to heal for a node. An isolated peer stays isolated, unless every peer is isolated."""
+        links = self._model.network_links_of_node(id)
+        return [(id, other) for _, other in links if not self._is_isolated(other)] or links
+
     def run_on_node(self, action: NodeAction, id: int) -> None:
         """Start an action on a node, or queue a status message that explains why the action is not possible."""
         callback: Callable[[], str | None]
         match action.name:
             case "open_log":
                 callback = partial(self._open_log, id)
-            case "cut" | "connect":
-                callback = partial(
-                    self._controls.set_network_link_faults,
-                    self._model.network_links_of_node(id),
-                    cut=action.name == "cut",
-                )
+            case "cut":  # In a challenge, cutting a link again would cost a move.
+                links = [link for link in self._model.network_links_of_node(id) if not self._model.is_link_cut(*link)]
+                callback = partial(self._controls.set_network_link_faults, links, cut=True)
+            case "connect":
+                callback = partial(self._controls.set_network_link_faults, self._links_to_reconnect(id), cut=False)
             case name:
                 callback = partial(self._perform_node_operation, name, id)
         self._start_change(

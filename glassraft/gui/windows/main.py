@@ -1,5 +1,6 @@
 """The main window, which adds mouse and keyboard handling and explanatory pop-ups to the drawing of a cluster."""
 
+import math
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 from functools import partial
@@ -65,6 +66,9 @@ PRE_VOTE_DISABLED_SCRIPT_COMMENT = (
 
 VIEW_PREFERENCE_KEY = "view"
 
+NODE_CLICK_TOLERANCE_PX = 12.0
+"""The distance that the pointer may slip during a click on a node. Beyond it, the user is drawing a loop."""
+
 
 class MainWindow(ClusterWindowBase):
     """The interactive window for a live or recorded cluster. Raises `DisplayMissing` without a display."""
@@ -73,6 +77,9 @@ class MainWindow(ClusterWindowBase):
 
     _partial_scroll = Scrolled("", 0.0)
     """The distance that a touchpad has scrolled since the last whole notch."""
+
+    _pending_click: PointerPressed | None = None
+    """A press on a node or its timer, which counts as a click if the button is released without a drag."""
 
     _preferences: LearnerProgress | None = None
     _simple_layout_options: simple_view.LayoutOptions | None = None
@@ -133,10 +140,11 @@ class MainWindow(ClusterWindowBase):
             case PointerEvent(panel) | PointerLeft(panel) if panel == OVERLAY_PANEL:
                 pass
             case PointerPressed():
-                self._on_click(event)
+                self._on_mouse_button_press(event)
             case PointerMoved("time", is_dragging=True):
                 self._on_timeline_drag(event)
             case PointerMoved("cluster", is_dragging=True):
+                self._cancel_click_if_dragged(event)
                 self._on_selection_lasso_drag(event)
             case PointerMoved(panel):
                 self._set_hovered_element(panel, self.panels.clickable_element_at(event))
@@ -157,6 +165,22 @@ class MainWindow(ClusterWindowBase):
             self.view.hovered = target
             self.surface.set_cursor(name, is_hand=target is not None and target[0] != "cell")
             self.panels.request_redraw(name)
+
+    def _on_mouse_button_press(self, event: PointerPressed) -> None:
+        """Handle a press as a click, unless it is at a node, where it may also begin a loop."""
+        self._pending_click = None
+        match self.panels.clickable_element_at(event):
+            case ("node" | "timer", _) if event.panel == "cluster" and event.button == "left":
+                self.panels.close_overlay()
+                self._pending_click = event
+                self.view.lasso = [(event.x, event.y)]
+            case _:
+                self._on_click(event)
+
+    def _cancel_click_if_dragged(self, event: PointerEvent) -> None:
+        press = self._pending_click
+        if press is not None and math.dist((press.x, press.y), (event.x, event.y)) > NODE_CLICK_TOLERANCE_PX:
+            self._pending_click = None
 
     def _on_click(self, event: PointerPressed) -> None:
         self.panels.close_overlay()
@@ -355,16 +379,19 @@ class MainWindow(ClusterWindowBase):
     # The lasso around nodes
 
     def _on_selection_lasso_drag(self, event: PointerEvent) -> None:
-        """Extend the loop that the user is drawing around nodes. A drag that began on a node draws no loop."""
+        """Extend the loop that the user is drawing around nodes."""
         self.view.extend_selection_lasso((event.x, event.y))
         self.panels.request_redraw("cluster")
 
     def _on_mouse_button_release(self, event: PointerEvent) -> None:
-        """Partition the nodes that the user encircled from the others, or open the menu of a clicked network link."""
+        """Partition the nodes that the user encircled from the others, or complete a click on a node or link."""
         enclosed = network_links.nodes_in_selection_lasso(self._make_render_context(self.panels.boxes["cluster"]))
         lasso, self.view.lasso = self.view.lasso, []
         target = self.panels.clickable_element_at(event)
-        if len(lasso) > 1 and self._check_not_viewing_past():
+        if (press := self._pending_click) is not None:
+            self._pending_click = None
+            self._on_click(press)
+        elif len(lasso) > 1 and self._check_not_viewing_past():
             self.runner.partition_network(enclosed)
         elif len(lasso) == 1 and target is not None and target[0] == "link" and self._check_not_viewing_past():
             items = menus.network_link_menu_items(int(target[1]), int(target[2]), self.runner)
