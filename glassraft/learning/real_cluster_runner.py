@@ -129,8 +129,10 @@ class LessonCommandExecutor:
     def _partition_network(self, role: str, others: str = "0") -> Sequence[str]:
         """Partition the leader or a follower, together with `others` more nodes, from the rest of the cluster."""
         self._old_leader = target = self._find_node_by_role(role)
-        members = self.config.members()
-        isolated = [target, *[id for id in members if id != target][: int(others)]]
+        members = sorted(self.config.members())
+        start = members.index(target)
+        # The window shades each side, and the two areas would cross unless these nodes are neighbours on its ring.
+        isolated = [*members[start:], *members[:start]][: 1 + int(others)]
         links = list(product(isolated, [id for id in members if id not in isolated]))
         set_network_faults(self.config.addresses(), links, cut=True)
         return self._report_leader_change(other_than=target)

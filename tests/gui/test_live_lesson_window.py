@@ -108,6 +108,7 @@ def test_no_answer_is_marked_after_the_learner_has_changed_the_cluster(driver, k
     driver.press("3", key)
     answer_and_run_step(driver)
     assert not is_answer_marked(driver)
+    assert driver.window.guide.current_step.choices[1].text not in panel_texts(driver, "tabs")
     assert LEARNER_INTERFERED_MESSAGE in " ".join(panel_texts(driver, "tabs"))
 
 

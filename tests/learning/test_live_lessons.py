@@ -4,11 +4,13 @@ import contextlib
 import threading
 import time
 from pathlib import Path
+from unittest.mock import MagicMock
 
 import pytest
 
 from glassraft.errors import GlassraftError
 from glassraft.gui.windows import real_cluster_lesson
+from glassraft.learning import real_cluster_runner
 from glassraft.learning.course import read_lesson_parts
 from glassraft.learning.real_cluster_runner import JOB_LEASE_S, LessonCommandExecutor, RealClusterLessonRunner
 from tests.support.live_cluster import eventually
@@ -67,6 +69,18 @@ def test_command_that_an_interference_has_made_impossible_gives_the_reason_and_l
         with pytest.raises(GlassraftError, match="no follower is running"):
             cluster.run_command("while_submitting kill follower")
         assert "client" not in [thread.name for thread in threading.enumerate()]
+
+
+@pytest.mark.parametrize(("leader", "minority"), [(1, {1, 2}), (3, {3, 4}), (5, {5, 1})])
+def test_partition_cuts_off_neighbours_on_the_ring(leader, minority, monkeypatch):
+    for name in ("LocalCluster", "JobQueue", "wait_for_leader", "set_network_faults"):
+        monkeypatch.setattr(real_cluster_runner, name, MagicMock())
+    real_cluster_runner.wait_for_leader.side_effect = [MagicMock(id=id) for id in (leader, leader, 2)]
+    with contextlib.closing(LessonCommandExecutor(["cluster 5"])) as cluster:
+        cluster.config.members.return_value = (1, 2, 3, 4, 5)
+        cluster.run_command("cut leader 1")
+    _, links = real_cluster_runner.set_network_faults.call_args.args
+    assert {one for one, _ in links} == minority
 
 
 class FakeLessonCluster:

@@ -69,6 +69,8 @@ def _list_answers(runner: "LessonRunner", *, is_revealed: bool) -> Sequence[Answ
     """Return all answers or, once the result is revealed, only the chosen and the right one."""
     step = runner.current_step
     chosen, right = runner.selected_choice, runner.correct_choice_index if is_revealed else None
+    if is_revealed and right is None:
+        return ()  # On its own, the chosen answer would look like the right one.
     return tuple(
         AnswerText(
             i, letter, step.choices[i].text, i == chosen, "" if right is None else "right" if i == right else "wrong"
