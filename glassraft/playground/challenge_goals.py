@@ -84,16 +84,21 @@ GOAL_CLASSES_BY_NAME: Final[Mapping[str, type[_InvariantViolationGoal] | type[_L
 }
 
 
+def is_goal_command(line: str) -> bool:
+    return line.split()[:1] == ["goal"]
+
+
 def script_up_to_goal_command(script: str) -> str:
     """Return a challenge script up to and including the line that declares its goal, or "" if it has no goal."""
-    before, goal, rest = script.partition("\ngoal ")
-    return before + goal + rest.partition("\n")[0] if goal else ""
+    lines = script.splitlines()
+    end = next((number for number, line in enumerate(lines, 1) if is_goal_command(line)), 0)
+    return "\n".join(lines[:end])
 
 
 def evaluate_challenge(current: HistoryStep) -> ChallengeStatus | None:
     """Return the player's progress in the challenge at a playground step, or None if the script sets no challenge."""
     setup = current.path_from_root[0].line
-    goal_line = next((line for line in setup.splitlines() if line.startswith("goal ")), "")
+    goal_line = next(filter(is_goal_command, setup.splitlines()), "")
     if not goal_line:
         return None
     _, name, max_moves = goal_line.partition("#")[0].split()

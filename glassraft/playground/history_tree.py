@@ -71,7 +71,7 @@ class HistoryStep:
     branch_name: str = ""
     """Name that the user gave to the branch that starts at this step."""
     children: list["HistoryStep"] = field(default_factory=list)
-    """Steps that directly follow this step, with the most recently executed last."""
+    """Steps that directly follow this step, with the most recently visited last."""
     is_from_link: bool = False
     """Whether the step was restored from a link to the website, and so may not be the visitor's own."""
 

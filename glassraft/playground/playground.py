@@ -10,6 +10,7 @@ import tempfile
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import nullcontext, redirect_stdout
+from itertools import pairwise, takewhile
 from pathlib import Path
 from typing import Final, NamedTuple
 
@@ -17,6 +18,7 @@ from glassraft.errors import GlassraftError
 from glassraft.events import records
 from glassraft.events.reader import read_events_after_seq
 from glassraft.events.records import EventRecord, Verdict
+from glassraft.playground.challenge_goals import is_goal_command
 from glassraft.playground.history_tree import (
     HOLD_ALL_MESSAGES_COMMAND,
     HistoryStep,
@@ -80,12 +82,16 @@ class Playground:
 
     @staticmethod
     def split_into_steps(lines: Iterable[str]) -> list[str]:
-        """Return a script's setup as one step, followed by each other line. Raise ScenarioError without `cluster`."""
+        """Return a script's setup as one step, followed by each other line. Raise ScenarioError without `cluster`.
+
+        In a challenge, everything up to the goal is setup, so it costs no moves and cannot be undone.
+        """
         script = [line.strip() for line in lines]
         first = next((index for index, line in enumerate(script) if line.startswith("cluster")), None)
         if first is None:
             raise ScenarioError("the script has no `cluster` command: start it with a line such as `cluster 5`")
-        setup_end = first + 1
+        following = takewhile(lambda line: not line.startswith("cluster"), script[first + 1 :])
+        setup_end = 1 + next((index for index, line in enumerate(following, first + 1) if is_goal_command(line)), first)
         while setup_end < len(script) and script[setup_end].partition(" ")[0] in SETUP_COMMAND_NAMES:
             setup_end += 1
         return ["\n".join(script[:setup_end]), *script[setup_end:]]
@@ -189,13 +195,17 @@ class Playground:
         return True
 
     def redo(self) -> bool:
-        """Go forward to the most recently executed of the undone steps. Return False if there is nothing to redo."""
+        """Go forward to the most recently visited of the undone steps. Return False if there is nothing to redo."""
         if not self.current.children:
             return False
         self.current = self.current.children[-1]
         return True
 
     def go_to_step(self, step: HistoryStep) -> None:
+        """Make `step` the current one, and its branch the one that `redo` follows."""
+        for parent, child in pairwise(step.path_from_root):
+            parent.children.remove(child)
+            parent.children.append(child)
         self.current = step
 
     @property

@@ -131,3 +131,22 @@ def test_goal_command_validates_name_and_move_count() -> None:
         Playground(["cluster 3", "goal fame 2"])
     with pytest.raises(ScenarioError, match="a positive integer, not '0'"):
         Playground(["cluster 3", "goal broken 0"])
+
+
+@pytest.mark.parametrize(
+    "lines",
+    [
+        "# The goal is to lose a job.\ngoal broken 3",
+        "propose n1 a\ncrash n2\n\ngoal broken 3",
+        "  goal\tbroken 3  # Three are enough.",
+    ],
+)
+def test_everything_before_the_goal_is_setup_and_costs_no_moves(lines: str) -> None:
+    playground = Playground.from_script(script_up_to_goal_command(f"cluster 3 leader=n1\n{lines}\ncrash n3\n"))
+    assert goal_message(playground) == "Violate an invariant: 3 of 3 moves left"
+    assert not playground.undo()
+    playground.close()
+
+
+def test_goal_of_a_later_cluster_does_not_extend_the_setup() -> None:
+    assert Playground.split_into_steps(["cluster 3", "timeout n1", "cluster 5", "goal broken 3"])[0] == "cluster 3"

@@ -181,3 +181,15 @@ def test_compare_steps_lists_differences_between_branches(playground: Playground
     assert rows["n2: log"] == "empty here, 1 there"
     assert answer.conclusion == "The two histories, of 3 and 3 steps, have 2 steps in common."
     assert compare_cluster_at_steps(elected, elected).conclusion.startswith("Every node has the same state")
+
+
+def test_redo_stays_on_the_branch_that_was_visited_last() -> None:
+    playground = Playground(["cluster 3", "timeout n1", "heartbeat n1"])
+    end_of_first_branch = playground.current
+    playground.go_to_step(playground.root)
+    playground.run_step("timeout n2")
+    playground.go_to_step(end_of_first_branch)
+    for move in (playground.undo, playground.undo, playground.redo, playground.redo):
+        move()
+    assert playground.current is end_of_first_branch
+    playground.close()

@@ -31,6 +31,7 @@ from glassraft.gui.state.view_state import DEFAULT_TABS, ClickTarget
 from glassraft.gui.surface import MenuItem, PointerPressed, Surface
 from glassraft.gui.windows.frame_loop import MAX_PLAYBACK_STEP_S
 from glassraft.gui.windows.main import MainWindow
+from glassraft.playground.challenge_goals import is_goal_command
 from glassraft.playground.cluster_state_diff import compare_cluster_at_steps
 from glassraft.playground.history_tree import list_branches
 from glassraft.playground.playground import Playground
@@ -201,7 +202,7 @@ class PlaygroundWindow(MainWindow):
     @property
     def can_run_simulation(self) -> bool:
         """Whether the window offers Play. A challenge does not, because it counts the player's moves."""
-        return "\ngoal " not in self.playground.root.line
+        return not any(map(is_goal_command, self.playground.root.line.splitlines()))
 
     def _show_current_step(self) -> None:
         """Switch the window to the model of the playground's current step, and redraw."""
