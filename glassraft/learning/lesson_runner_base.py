@@ -24,6 +24,8 @@ class LessonStepWithOutcome:
     """Output lines that the step's commands produced, or None if the step has not run yet."""
     is_disturbed: bool = False
     """Whether the learner changed the real cluster before the step ended, so that its output proves no answer."""
+    is_skipped: bool = False
+    """Whether the step ran without asking the learner, because the lesson was opened at a later point."""
 
 
 class LessonRunner:
@@ -116,9 +118,15 @@ class LessonRunner:
         return None if transcript is None else find_correct_choice(self.current_step.choices, transcript)
 
     @property
+    def question_count(self) -> int:
+        return sum(bool(record.step.choices) for record in self.records)
+
+    @property
     def score(self) -> tuple[int, int]:
-        """The number of questions answered correctly on the first attempt, and the number of undisturbed questions."""
-        questions = [record for record in self.records if record.step.choices and not record.is_disturbed]
+        """The number of correct first answers, and the number of questions that were neither skipped nor disturbed."""
+        questions = [
+            record for record in self.records if record.step.choices and not (record.is_skipped or record.is_disturbed)
+        ]
         answered = [
             record for record in questions if record.scored_choice is not None and record.transcript is not None
         ]

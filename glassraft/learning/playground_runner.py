@@ -75,7 +75,12 @@ class PlaygroundLessonRunner(LessonRunner):
     def skip_to_step(self, step: int) -> None:
         """Run all lesson steps before the step with the given index, without pausing."""
         while self.step_index < min(step, self.step_count - 1):
-            self.run_step_or_go_to_next()
+            self.advance_without_scoring()
+
+    def advance_without_scoring(self) -> None:
+        """Do the same as `run_step_or_go_to_next`, but leave the current step's question out of the score."""
+        self.current_step_with_outcome.is_skipped = True
+        self.run_step_or_go_to_next()
 
     def return_to_lesson(self) -> None:
         """Move the playground back to where the lesson is. The learner's own actions remain as a history branch."""

@@ -68,11 +68,17 @@ class LearnerProgress:
         """Load the progress from a store, or from the file with the given path."""
         self.store = ProgressFile(store) if isinstance(store, Path) else store
         self._records: dict[str, dict[str, Any]] = {}
+        self._stored_records = self._records
+        """What the store last contained. It differs from `_records` after a failed write."""
         self.reload()
 
-    def reload(self) -> None:
-        """Read the store again to pick up changes made by other windows."""
-        self._records = self._read_records()
+    def reload(self) -> bool:
+        """Read the store again to pick up changes made by other windows, and return whether there were any."""
+        stored = self._read_records()
+        if stored == self._stored_records:
+            return False
+        self._records = self._stored_records = stored
+        return True
 
     def saved_lesson_step(self, name: str) -> int:
         """Return the index of the step at which the learner left a lesson, or 0 if none is saved."""
@@ -104,15 +110,16 @@ class LearnerProgress:
     def save_record_fields(self, name: str, **fields: Any) -> None:
         """Save `fields` in the progress record `name`, keeping any changes that other windows have written."""
         self.reload()
-        self._records[name] = {**self._records.get(name, {}), **fields}
+        self._records = {**self._records, name: {**self._records.get(name, {}), **fields}}
         with suppress(OSError):
             self.store.write(json.dumps(self._records, indent=1))
+            self._stored_records = self._records
 
     def _read_records(self) -> dict[str, dict[str, Any]]:
         try:
             data = json.loads(self.store.read())
         except (OSError, ValueError, RecursionError):
-            return self._records
+            return self._stored_records
         if not isinstance(data, dict):
             return {}
         return {name: record for name, record in data.items() if isinstance(record, dict)}

@@ -11,7 +11,9 @@ from glassraft.errors import GlassraftError
 from glassraft.gui.drawing.layout import Box
 from glassraft.gui.surface import KeyPressed, WindowRequest
 from glassraft.gui.windows.simulated import SimulatedWindows
-from glassraft.learning.course import CHALLENGE_LESSON_FILE_STEM
+from glassraft.learning.__main__ import run_remaining_lesson_steps
+from glassraft.learning.course import CHALLENGE_LESSON_FILE_STEM, MAX_QUIZ_POINTS
+from glassraft.learning.playground_runner import PlaygroundLessonRunner
 from glassraft.learning.progress import LearnerProgress
 from tests.support.recording_surface import RecordingSurface
 from tests.support.scripts import ROOT
@@ -85,3 +87,35 @@ def test_simulated_windows_import_neither_tk_nor_the_code_of_real_clusters():
     packages = "auth", "client", "evaluation", "node", "rpc.client", "rpc.server", "service", "supervisor", "worker"
     unwanted = {"tkinter", "ssl", "xmlrpc", *(f"glassraft.{name}" for name in packages)}
     assert not unwanted & set(imported.stdout.split())
+
+
+def finish_with_correct_answers(window):
+    guide = window.guide
+    with closing(PlaygroundLessonRunner(guide.parts)) as rehearsal:
+        answers = [each.correct_choice for each in run_remaining_lesson_steps(rehearsal)]
+    while not guide.is_finished:
+        if guide.current_step.choices:
+            window.select_choice(answers[guide.step_index])
+        window.next_step()
+
+
+def test_resumed_lesson_scores_only_the_remaining_questions(windows, surface):
+    with closing(windows.create(WindowRequest("lesson", 1), surface, step=5)) as window:
+        finish_with_correct_answers(window)
+        remaining = sum(bool(record.step.choices) for record in window.guide.records[5:])
+        assert window.guide.score == (remaining, remaining)
+        assert 0 < remaining < window.guide.question_count
+
+
+@pytest.mark.thorough
+def test_skipped_questions_of_the_quiz_earn_no_points(windows, surface, tmp_path):
+    with closing(windows.create(WindowRequest("quiz"), surface, step=999)) as window:
+        finish_with_correct_answers(window)
+    assert LearnerProgress(tmp_path / "learning.json").best_score("quiz") < MAX_QUIZ_POINTS / 10
+
+
+def test_open_course_shows_a_score_that_another_process_saves(windows, screen, tmp_path):
+    with closing(windows.create(WindowRequest("course"), screen.create_surface())) as course:
+        course.start()
+        LearnerProgress(tmp_path / "learning.json").save_record_fields(f"{CHALLENGE_LESSON_FILE_STEM} 2", best=2)
+        screen.wait_until(lambda: "your best, in moves" in " ".join(screen.texts("body")))

@@ -37,3 +37,10 @@ def test_progress_is_kept_in_memory_if_the_store_is_full():
 @pytest.mark.parametrize("text", ["", "{", "[]", "[" * 100_000], ids=["empty", "truncated", "list", "deeply nested"])
 def test_damaged_store_is_treated_as_empty(text):
     assert LearnerProgress(MemoryStore(text)).saved_lesson_step("lesson 6") == 0
+
+
+def test_reloading_an_unchanged_store_keeps_what_could_not_be_saved():
+    progress = LearnerProgress(MemoryStore("{}", is_full=True))
+    progress.save_record_fields("lesson 6", step=3)
+    assert not progress.reload()
+    assert progress.saved_lesson_step("lesson 6") == 3

@@ -210,6 +210,15 @@ def solve_game(visitor: Visitor) -> None:
 
 
 @pytest.mark.thorough
+def test_reloading_the_result_of_a_question_leaves_it_out_of_the_score():
+    with visit("lesson=1") as visitor:
+        while visitor.window.guide.correct_choice_index is None:
+            visitor.press(" ")
+        fragment = visitor.fragment
+    with visit(fragment) as visitor:
+        assert visitor.window.guide.score == (0, visitor.window.guide.question_count - 1)
+
+
 def test_game_saves_its_best_score_and_its_link_holds_the_moves():
     with visit("lessons") as visitor:
         visitor.navigate("game", 3)

@@ -34,6 +34,9 @@ from glassraft.learning.progress import LearnerProgress
 LIVE_LESSON_START_S: Final = 15.0
 """Seconds for which a live lesson counts as starting. Its process is independent, and does not report its progress."""
 
+PROGRESS_POLL_INTERVAL_S: Final = 2.0
+"""Seconds between checks for progress that another process has saved, such as the score of a challenge."""
+
 
 def find_real_cluster_lessons(directory: Path) -> dict[int, Path]:
     """Return the scripts of the lessons that run on real node processes, by lesson ID."""
@@ -73,6 +76,15 @@ class CourseWindow(PageWindow):
         self.on_close(lambda: self._release_page())
         self._open_home_page()
 
+    def start(self) -> None:
+        super().start()
+        self._poll_progress()
+
+    def _poll_progress(self) -> None:
+        if self._progress.reload():
+            self.draw()
+        self.surface.call_later(PROGRESS_POLL_INTERVAL_S, self._poll_progress)
+
     def _adopt_language(self) -> None:
         """Translate the window's own texts, and the lessons that break a rule, into the language of the course."""
         self.texts = self.course.texts
@@ -95,6 +107,7 @@ class CourseWindow(PageWindow):
 
     def _open_home_page(self) -> None:
         """Open the home page, with an error message about any lessons that could not be loaded."""
+        self._progress.reload()
         self.notice = "; ".join(find_invalid_lesson_files(self._root / "lessons").values())
         self._go_to(("home",), self._make_home_page())
 

@@ -105,10 +105,11 @@ class CourseLessons:
         self._progress.save_record_fields(name, step=step, done=is_done, edition=CURRENT_EDITION)
 
     def _save_quiz_score(self, guide: PlaygroundLessonRunner) -> None:
-        """Save the best score, once the quiz is finished."""
-        right, asked = guide.score
+        """Save the best score, once the quiz is finished. Questions that a link has skipped earn no points."""
+        right, _ = guide.score
+        points = round(MAX_QUIZ_POINTS * right / guide.question_count, 1)
         self._progress.reload()
-        best = max(round(MAX_QUIZ_POINTS * right / asked, 1), self._progress.best_score(QUIZ_SUBDIR) or 0.0)
+        best = max(points, self._progress.best_score(QUIZ_SUBDIR) or 0.0)
         if guide.is_finished:
             self._progress.save_record_fields(QUIZ_SUBDIR, best=best)
 

@@ -180,9 +180,9 @@ def _restore_lesson(guide: PlaygroundLessonRunner, address: Address) -> None:
     step = guide.current_step
     if address.step > guide.step_count:
         while not guide.is_finished:
-            guide.run_step_or_go_to_next()
+            guide.advance_without_scoring()
     elif address.has_result and step.pauses_to_show_result and step.lines:
-        guide.run_step_or_go_to_next()
+        guide.advance_without_scoring()
     if address.answer and not guide.is_finished:
         if address.answer not in list(ANSWER_CHOICE_LETTERS[: len(step.choices)]):
             raise LinkError(f"step {guide.step_index + 1} has no answer {shorten(address.answer)}")
