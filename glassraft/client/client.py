@@ -9,6 +9,7 @@ import json
 import math
 import os
 from collections.abc import Iterable, Mapping, Sequence
+from contextlib import suppress
 from functools import lru_cache, partial
 from itertools import islice
 from pathlib import Path
@@ -709,7 +710,8 @@ class JobQueue(WaitMixin, BulkOperationsMixin, WorkerApiMixin):
         pending = dict(enumerate(jobs))
         if method == "Retry" and len(pending) > DEFAULT_COMMAND_SIZE_LIMITS.max_items:
             # The nodes order the jobs of one command. Dependencies are older, and must not come in a later one.
-            pending = dict(sorted(pending.items(), key=lambda item: parse_job_id(item[1])))
+            with suppress(BadArgument):  # The node reports a malformed ID, as it does for a shorter list.
+                pending = dict(sorted(pending.items(), key=lambda item: parse_job_id(item[1])))
         responses: dict[int, JobActionResult] = {}
         while pending:
             positions = list(islice(pending, DEFAULT_COMMAND_SIZE_LIMITS.max_items))

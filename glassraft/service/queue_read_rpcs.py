@@ -118,10 +118,11 @@ class QueueReadRpcHandlers:
 
         - Always: `id`, `state` (docs/reference/options.md#states), `queue`, `task`, `args`, `kwargs`, `priority`,
           `submitted_ms`, `at_ms`, `max_attempts`, `attempt`, `failures`, `history`
-        - If running: `token`, `worker`, `lease_until_ms`, `cancel_requested_ms`
+        - If running: `token`, `worker`, `lease_until_ms`
         - If succeeded: `result`
         - If applicable: `after` (IDs), `waits_for` (how many remain), `deadline_ms`, `fraction`, `note`, `error`,
-          `finished_ms`, `prune_ms` (earliest removal), `deleted_dependencies` (their outcomes by ID)
+          `finished_ms`, `prune_ms` (earliest removal), `deleted_dependencies` (their outcomes by ID),
+          `cancel_requested_ms`
 
         `history` holds the last 50 events. Each is `{"n", "ms", "event", "from", "to"}`, with `attempt`, `token`,
         `worker`, `error` and `traceback` if applicable.

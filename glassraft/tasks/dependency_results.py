@@ -45,8 +45,8 @@ def _check_deleted_dependencies(deleted: Sequence[str], dependent: str, queue: "
     outcomes = details.get("deleted_dependencies", {}) if details else {}
     if gone := [id for id in deleted if id in outcomes and outcomes[id] != "failed"]:
         raise ResultsGone(
-            f"the results of {_describe_dependencies(gone)} were pruned or purged. Submit the workflow again, and "
-            "increase the retention period or have the jobs store their results elsewhere"
+            f"the results of {_describe_dependencies(gone)} were pruned or purged. Submit the workflow again, "
+            "with a longer retention period"
         )
     if unknown := [id for id in deleted if id not in outcomes]:
         message = "job %s: results() omits the deleted %s, which may have succeeded"

@@ -279,3 +279,15 @@ def test_charts_have_a_text_alternative_and_a_gap_for_missing_samples(
     assert "Ready: 5 now, 5 at most." in visitor.html
     assert "Oldest ready job: 1 min 15 s now" in visitor.html
     assert "unknown" in text
+
+
+def test_retry_of_cancelled_dependent_warns_that_it_overrides_its_dependencies() -> None:
+    with JobQueue.embedded() as queue:
+        first = queue.submit("first")
+        second = queue.submit("second", after=[first])
+        queue.cancel(first)
+        visitor = Visitor(queue)
+        assert "1 of 1 unfinished" not in visitor.open(f"/jobs/{second}")
+        assert "overrides its failed dependencies" in visitor.follow("Retry…")
+        visitor.press("Retry the job")
+        assert second.state == "ready"

@@ -93,6 +93,8 @@ def format_job_details(details: JobDetails, name: str | None = None) -> str:
     """Format all fields of a job, with its history and last traceback. `name` is its name in the window and logs."""
     history = details["history"]
     fields: Mapping[str, Any] = details
+    if "finished_ms" in details:  # The count stopped when the job was cancelled.
+        fields = {**details, "waits_for": 0}
     lines = [f"{details['id']}  {details['state']}"]
     if name is not None:
         lines.append(format_labelled_line("name", f"job {name}"))
@@ -134,6 +136,8 @@ def _format_job_field(key: str, value: Any) -> str:
         return f"{value / 1_000:g}"
     if key == "fraction":
         return format_percentage(value)
+    if key == "deleted_dependencies":
+        return ", ".join(f"dependency {id} ({outcome.replace('_', ' ')})" for id, outcome in value.items())
     if key == "waits_for":
         return f"{value:,} unfinished"
     return reword_stored_message(value) if key == "error" and value else format_as_text_or_json(value)
@@ -165,6 +169,7 @@ _FIELDS_HIDDEN_IF_EMPTY: Final = ("kwargs", "never_started", "priority", "releas
 
 _FIELD_LABELS: Final = {
     "at_ms": "earliest start",
+    "deleted_dependencies": "deleted",
     "fraction": "progress",
     "lease_until_ms": "lease expires",
     "prune_ms": "kept until",

@@ -103,6 +103,16 @@ def test_cancelling_a_cancelled_job_prevents_restoration_until_it_is_retried(que
     assert queue.state(last) == "waiting"
 
 
+def test_explanation_does_not_advise_retrying_a_job_that_a_dependency_cancelled(queue):
+    batch = queue.execute("OpenBatch", '{"name":"b"}')["batch"]
+    cause = queue.submit()
+    member = queue.submit(after=[cause], batch="b")
+    dependents = [queue.submit(after=after) for after in ([batch], [member], [cause, member])]
+    fail_ready_jobs(queue)
+    for job in dependents:
+        assert "retry the jobs that failed first, and not those" in explain_waiting(queue, job).conclusion
+
+
 def test_explanation_names_holder_of_key_that_prevented_restoration(queue):
     part, last = make_failed_group(queue, 1, key="k")
     holder = queue.submit(key="k")

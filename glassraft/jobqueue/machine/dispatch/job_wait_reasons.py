@@ -237,14 +237,17 @@ def _describe_how_to_restore(store: Store, job: Job) -> str:
         return f"Its dependency {name} failed and was deleted. Retry this job itself to run it without that result."
     first_id, *other_ids = failed_ids
     others = f", and {len(other_ids):,} more of its dependencies failed" if other_ids else ""
+    # Retrying a job that a dependency has cancelled would override that dependency.
+    remedy = "To restore this job, retry the jobs that failed first, and not those that they cancelled."
     if batch := batches.get(first_id):
         failures = format_count(batch.unsuccessful_count, "dead or cancelled job")
-        remedy = "Retry the failed jobs to restore this one. If one was deleted, retry this job itself."
-        return f"Batch {batch.name!r} has {failures}{others}. {remedy}"
-    problem = f"Job {ids.format_job_id(first_id)} is {jobs[first_id].state}{others}."
+        return f"Batch {batch.name!r} has {failures}{others}. {remedy} If one was deleted, retry this job itself."
+    problem = f"Job {ids.format_job_id(first_id)} is {jobs[first_id].state}"
     if restoration.is_restorable(store, jobs[first_id]):
-        return f"{problem} That job was cancelled by a dependency too, so ask why it waits, and retry the cause."
-    return f"{problem} Retry {'them' if other_ids else 'that job'} to restore this one."
+        problem += " because of its own dependency"
+    elif not other_ids:
+        remedy = "Retry that job to restore this one."
+    return f"{problem}{others}. {remedy}"
 
 
 def _shorten_error(error: str) -> str:
