@@ -34,6 +34,7 @@ def list_events(script):
             f"{FIVE_NODES}; transfer n1 n2",
             ["n1 stepped down in a leadership transfer.", "n2 was elected leader of term 2."],
         ),
+        (f"{CHECK_QUORUM}; heartbeat n1; crash n1; timeout n2", ["n1 was killed."]),
         (f"{FIVE_NODES}; remove n1 n2", ["n2 was removed from the cluster, which left 4 voters."]),
         (f"{FIVE_NODES}; cut n1; remove n1 n2", []),
         (

@@ -120,6 +120,8 @@ class NotableEvents(Tracker):
         if event.granted or event.why not in get_args(past.DenialRule) or self._is_cluster_starting(context.model):
             return
         rule = cast(past.DenialRule, event.why)
+        if rule == "leader_is_alive" and context.model.leader is None:
+            return  # The voter is about to notice that its leader is gone, so this denial explains nothing.
         is_pre_vote = isinstance(event, records.PreVote)
         topic = event.candidate, rule, is_pre_vote
         voters = self._deniers.setdefault(event.candidate, {}).setdefault(topic, set())

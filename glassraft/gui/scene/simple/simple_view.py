@@ -13,6 +13,7 @@ from typing import Final, NamedTuple, TypedDict
 from glassraft.events import MessageRecord, records
 from glassraft.gui.drawing.layout import NARROW_PANEL_WIDTH, PANEL_NAMES
 from glassraft.gui.drawing.shapes import Circle, DisplayList, Polygon, Rect, Shape, Text, ZOrder, wrap_text
+from glassraft.gui.drawing.theme import blend_colours
 from glassraft.gui.scene.client_requests import is_about_jobs
 from glassraft.gui.scene.glyphs import CHECK_MARK_VERTICES, CROSS_VERTICES, scale_polygon
 from glassraft.gui.scene.log_grid.log_labels import UNKNOWN_OPERATION, find_scripted_names, label_entry
@@ -274,7 +275,7 @@ def _draw_steps(context: RenderContext, panel: WrappedPanel, is_inverted: bool) 
 def _draw_events(context: RenderContext, panel: WrappedPanel, is_inverted: bool) -> Iterator[Shape]:
     theme = context.theme
     background = theme.button if is_inverted else theme.panel
-    ink = theme.button_text if is_inverted else theme.muted
+    ink = blend_colours(theme.button_text, background, 0.7) if is_inverted else theme.muted
     x = PADDING + MARK_RADIUS
     y = panel.first_step_row * panel.style.line_height
     for number, lines in enumerate(panel.events):
