@@ -112,7 +112,7 @@ class JobDetails(_JobStatusFields, _StaleReadAgeField):
     waits_for: int
     """Number of dependencies that the job is still waiting for."""
     deleted_dependencies: NotRequired[dict[str, str]]
-    """The known outcomes of deleted dependencies by ID: `succeeded`, `failed` or, for a batch, `partly_succeeded`."""
+    """The known outcomes of deleted dependencies by ID: `succeeded`, `failed`, `partly_succeeded` or `empty`."""
     result: NotRequired[Any]
     """The task's return value, if the job has succeeded."""
     token: NotRequired[int]

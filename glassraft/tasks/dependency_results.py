@@ -43,7 +43,7 @@ def _check_deleted_dependencies(deleted: Sequence[str], dependent: str, queue: "
     """Raise `ResultsGone` if a deleted dependency had a result, and log a warning if that is unknown."""
     details = _call_unless_not_found(partial(queue.get, dependent)) if dependent else None
     outcomes = details.get("deleted_dependencies", {}) if details else {}
-    if gone := [id for id in deleted if id in outcomes and outcomes[id] != "failed"]:
+    if gone := [id for id in deleted if outcomes.get(id) in ("succeeded", "partly_succeeded")]:
         raise ResultsGone(
             f"the results of {_describe_dependencies(gone)} were pruned or purged. Submit the workflow again, "
             "with a longer retention period"

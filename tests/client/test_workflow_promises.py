@@ -14,7 +14,8 @@ from glassraft import ResultsGone
 from tests.client.workflow_driver import run_seed
 from tests.client.workflow_steps import FAILED, UNFINISHED, Step
 
-RARE_SEEDS = (35, 63, 153)  # These restore a job after its deadline, or find its key held.
+RARE_SEEDS = (35, 37, 41, 63, 107, 153)
+"""Seeds with a passed deadline, a held key, an unusual override, or a pruned empty batch."""
 
 Promise = Callable[[Step], None]
 PROMISES: list[Promise] = []
@@ -35,6 +36,9 @@ def job_waits_until_its_dependencies_have_finished(step: Step) -> None:
             # A filter retries the oldest job first, so a younger member of a batch is still failed at this job's turn.
             older = {each for each in step.revived - step.restored if each < job}
             assert not step.after.inputs(job) & older, job
+            assert not step.before.unfinished_dependencies(job), job
+        elif job in step.call.retried:  # It overrides the jobs that the same retry then restores.
+            assert not step.after.inputs(job) & (step.revived - step.restored), job
             assert not step.before.unfinished_dependencies(job), job
         else:
             assert not step.after.unfinished_dependencies(job), job

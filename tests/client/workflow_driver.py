@@ -310,6 +310,11 @@ def _note_overrides(step: Step) -> None:
     step.after.ever_retried = step.before.ever_retried | (step.revived - step.restored)
     for job in step.after.jobs_in(*UNFINISHED):
         if job in step.call.retried:
-            step.after.overrides[job] = step.after.failed_dependencies(job)
+            step.after.overrides[job] = step.before.failed_dependencies(job) & _may_stay_overridden(step, job)
         elif job in step.before.overrides:
-            step.after.overrides[job] = step.before.overrides[job] & step.after.failed_dependencies(job)
+            step.after.overrides[job] = step.before.overrides[job] & _may_stay_overridden(step, job)
+
+
+def _may_stay_overridden(step: Step, job: str) -> set[str]:
+    """The new outcome of a retried job counts, whereas an overridden batch may fail again."""
+    return step.after.failed_dependencies(job) | step.after.batches.keys()

@@ -28,6 +28,7 @@ from glassraft.jobqueue.states import (
 from glassraft.jobqueue.validators import HOUR_MS
 from glassraft.simulation.queue_model.job import Job
 from glassraft.simulation.queue_model.submit import (
+    DEPENDENCY_STATUS_EMPTY,
     DEPENDENCY_STATUS_PENDING,
     DEPENDENCY_STATUS_PENDING_MAY_FAIL,
     DEPENDENCY_STATUS_SUCCEEDED,
@@ -404,7 +405,7 @@ class JobExecutionModel(JobSubmissionModel):
         self.update_batch_statuses()
         if dependency in self.batches:
             return self.batch_has_failure(dependency)
-        return job.dependencies[dependency] != DEPENDENCY_STATUS_SUCCEEDED
+        return job.dependencies[dependency] not in (DEPENDENCY_STATUS_SUCCEEDED, DEPENDENCY_STATUS_EMPTY)
 
     def dependency_status_on_retry(self, job: Job, dependency: int) -> int:
         """Return the status of one dependency of a retried job, which does not wait for one that has already failed."""

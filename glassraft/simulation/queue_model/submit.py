@@ -18,6 +18,8 @@ DEPENDENCY_STATUS_PENDING_MAY_FAIL: Final = 3
 DEPENDENCY_STATUS_SUCCEEDED: Final = 4
 DEPENDENCY_STATUS_PARTLY_SUCCEEDED: Final = 5
 """Status of a dependency on a deleted job batch that had both succeeded and failed jobs."""
+DEPENDENCY_STATUS_EMPTY: Final = 6
+"""Status of a dependency on a deleted job batch that had no jobs."""
 
 SubmittedJobSpec: TypeAlias = Mapping[str, Any]
 

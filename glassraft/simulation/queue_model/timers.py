@@ -28,6 +28,7 @@ from glassraft.jobqueue.validators import MIN_RETENTION_MS
 from glassraft.simulation.queue_model.attempts import JobExecutionModel
 from glassraft.simulation.queue_model.job import Job
 from glassraft.simulation.queue_model.submit import (
+    DEPENDENCY_STATUS_EMPTY,
     DEPENDENCY_STATUS_FAILED,
     DEPENDENCY_STATUS_PARTLY_SUCCEEDED,
     DEPENDENCY_STATUS_PENDING,
@@ -242,7 +243,7 @@ class JobTimerAndCleanupModel(JobExecutionModel):
             else:
                 is_mixed = has_failed and SUCCEEDED in batch.removed_states
                 status = DEPENDENCY_STATUS_PARTLY_SUCCEEDED if is_mixed else status_of_outcome(has_failed)
-                self.record_outcome_before_deletion(number, status)
+                self.record_outcome_before_deletion(number, status if batch.removed_states else DEPENDENCY_STATUS_EMPTY)
                 del self.batches[number]
         return used
 

@@ -14,6 +14,7 @@ from glassraft.jobqueue.machine.rejections import reject_command
 from glassraft.jobqueue.machine.state_machine_versions import STATE_MACHINE_V9
 from glassraft.jobqueue.machine.store import Rejection, Store
 from glassraft.jobqueue.machine.workflows.link_statuses import (
+    DEPENDENCY_STATUS_EMPTY,
     DEPENDENCY_STATUS_PARTLY_SUCCEEDED,
     choose_outcome_status,
     record_outcome_before_deletion,
@@ -206,6 +207,8 @@ def _delete_batch(store: Store, batch: Batch) -> None:
         status = choose_outcome_status(store, has_failed=bool(batch.unsuccessful_count))
         if batch.succeeded and batch.unsuccessful_count:
             status = DEPENDENCY_STATUS_PARTLY_SUCCEEDED
+        elif not any(batch.counts.values()):
+            status = DEPENDENCY_STATUS_EMPTY
         record_outcome_before_deletion(store, batch.id, status)
     store.write_rows("batch gone", [(batch.id,)])
     store.batch_count -= 1

@@ -20,6 +20,8 @@ DEPENDENCY_STATUS_AWAITS_ANY_OUTCOME: Final = 3
 DEPENDENCY_STATUS_SUCCEEDED: Final = 4
 DEPENDENCY_STATUS_PARTLY_SUCCEEDED: Final = 5
 """The dependency was a batch with both succeeded and failed jobs, and has been deleted."""
+DEPENDENCY_STATUS_EMPTY: Final = 6
+"""The dependency was a batch without jobs, and has been deleted."""
 
 AWAITED_STATUSES: Final = (DEPENDENCY_STATUS_PENDING, DEPENDENCY_STATUS_AWAITS_ANY_OUTCOME)
 FAILURE_STATUSES: Final = (DEPENDENCY_STATUS_FAILED, DEPENDENCY_STATUS_PARTLY_SUCCEEDED)
@@ -30,6 +32,7 @@ OUTCOME_BY_STATUS: Final[Mapping[int, str]] = {
     DEPENDENCY_STATUS_SUCCEEDED: "succeeded",
     DEPENDENCY_STATUS_PARTLY_SUCCEEDED: "partly_succeeded",
     DEPENDENCY_STATUS_FAILED: "failed",
+    DEPENDENCY_STATUS_EMPTY: "empty",
 }
 """The names under which clients see the outcomes of deleted dependencies."""
 
@@ -42,10 +45,10 @@ def choose_outcome_status(store: Store, *, has_failed: bool) -> int:
 
 
 def record_outcome_before_deletion(store: Store, dependency_id: int, status: int) -> None:
-    """Give this status to the links that lack it, because a timer is still due or an older version wrote them."""
+    """Give this status to the links that lack it, for example because the dependency's timer is still due."""
     if not store.is_version_at_least(STATE_MACHINE_V9):
         return
-    outdated = {*AWAITED_STATUSES, *REOPENABLE_STATUSES} - {status}
+    outdated = {*AWAITED_STATUSES, *REOPENABLE_STATUSES, DEPENDENCY_STATUS_SUCCEEDED} - {status}
     if status == DEPENDENCY_STATUS_SUCCEEDED:
         outdated.remove(DEPENDENCY_STATUS_RESOLVED)  # Nearly all older links have it, which is too many to rewrite.
     store.write_rows("dependency outcome", [(status, dependency_id, old) for old in sorted(outdated)])
