@@ -24,6 +24,7 @@ from glassraft.client.batches import (
 from glassraft.client.busy_backoff import skip_poll_if_busy
 from glassraft.client.stalled_waits import StallDetector
 from glassraft.client.wait_for_jobs import convert_no_quorum_to_timeout, timeout_to_seconds
+from glassraft.tasks.argument_copies import copy_plain_containers
 from glassraft.tasks.job_specs import Duration, JobSpec
 
 if TYPE_CHECKING:
@@ -70,10 +71,12 @@ class AsyncBatch(str):
     ) -> "AsyncJob[Any]": ...
     async def submit(self, task: Any, /, *args: Any, **kwargs: Any) -> "AsyncJob[Any]":
         """Submit one job to the batch and return the job. See `Batch.submit`."""
+        args, kwargs = copy_plain_containers((args, kwargs))
         return self._queue.job(await self._queue._send(lambda: self._batch.submit(task, *args, **kwargs)))
 
     async def submit_many(self, jobs: Iterable[JobSpec]) -> "list[AsyncJob[Any]]":
         """Submit several jobs to the batch and return them in order. See `Batch.submit_many`."""
+        jobs = copy_plain_containers(jobs)
         return _to_async_jobs(self._queue, await self._queue._send(lambda: self._batch.submit_many(jobs)))
 
     async def close(self) -> dict[str, int]:
@@ -210,10 +213,12 @@ class AsyncBulkOperationsMixin(ABC):
 
     async def chain(self, *jobs: JobSpec) -> "Sequence[AsyncJob[Any]]":
         """Submit jobs to this queue that run one after another. See `glassraft.chain`."""
+        jobs = copy_plain_containers(jobs)
         return _to_async_jobs(self, await self._send(lambda: workflows.chain(*jobs, queue=self.sync)))
 
     async def group(self, *jobs: JobSpec, then: JobSpec | None = None) -> AsyncGroup:
         """Submit jobs that run in parallel, and optionally one that runs after them. See `glassraft.group`."""
+        jobs, then = copy_plain_containers((jobs, then))
         submitted = await self._send(lambda: workflows.group(*jobs, then=then, queue=self.sync))
         return AsyncGroup(
             _to_async_jobs(self, submitted.jobs), None if submitted.then is None else self.job(submitted.then)
@@ -223,12 +228,14 @@ class AsyncBulkOperationsMixin(ABC):
         self, task: "Submittable[Any, R]", items: Iterable[Any], *, then: JobSpec | None = None, name: str = ""
     ) -> AsyncGroup:
         """Submit one job per item in a batch, and optionally one that runs after them. See `glassraft.map`."""
+        items, then = copy_plain_containers((items, then))
         submitted = await self._send(lambda: workflows.map(task, items, then=then, name=name, queue=self.sync))
         last = None if submitted.then is None else self.job(submitted.then)
         return AsyncGroup(_to_async_jobs(self, submitted.jobs), last, AsyncBatch.of(self, submitted.batch))
 
     async def on_success(self, jobs: str | Iterable[str], then: JobSpec) -> "AsyncJob[Any]":
         """Submit a job that runs after existing jobs or batches have succeeded. See `glassraft.on_success`."""
+        jobs, then = copy_plain_containers((jobs, then))
         return self.job(await self._send(lambda: workflows.on_success(jobs, then, queue=self.sync)))
 
 

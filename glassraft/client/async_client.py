@@ -48,6 +48,7 @@ from glassraft.explanation_types import Answer
 from glassraft.jobqueue import ids
 from glassraft.rpc.leader_client import timeout_cap_s_var
 from glassraft.rpc.xmlrpc_faults import Fault
+from glassraft.tasks.argument_copies import copy_plain_containers
 from glassraft.tasks.job_handle import JobId, Progress, parse_job_progress
 from glassraft.tasks.job_specs import Duration, JobSpec
 from glassraft.tasks.typed_calls import decode_job_result, has_typed_tasks
@@ -135,6 +136,9 @@ class AsyncJobQueue(AsyncBulkOperationsMixin):
     for a thread counts towards `timeout_s` only while the cluster is unavailable, and never for waits, `backup` and
     `call`. A request that times out before it gets a thread raises `NoQuorum` or `NoCluster`, and is not sent.
 
+    A job's plain lists, dictionaries and tuples are copied when the coroutine starts, which with `gather` or
+    `create_task` is later than the call. Other arguments and iterators are read in the pool.
+
     Attributes:
         sync: The underlying `JobQueue`. Use it with `call` for methods that have no async version, such as `take`.
     """
@@ -208,10 +212,12 @@ class AsyncJobQueue(AsyncBulkOperationsMixin):
     ) -> AsyncJob[Any]: ...
     async def submit(self, task: Any, /, *args: Any, **kwargs: Any) -> AsyncJob[Any]:
         """Submit one job and return its handle. See `JobQueue.submit`."""
+        args, kwargs = copy_plain_containers((args, kwargs))
         return self.job(await self._send(lambda: self.sync.submit(task, *args, **kwargs)))
 
     async def submit_many(self, jobs: Iterable[JobSpec], *, by: tuple[str, int] | None = None) -> "list[AsyncJob[Any]]":
         """Submit several jobs in as few requests as possible and return them. See `JobQueue.submit_many`."""
+        jobs = copy_plain_containers(jobs)
         return [self.job(job) for job in await self._send(lambda: self.sync.submit_many(jobs, by=by))]
 
     # Inspecting jobs
@@ -317,6 +323,7 @@ class AsyncJobQueue(AsyncBulkOperationsMixin):
 
     async def cancel_many(self, jobs: Iterable[str]) -> Sequence[JobActionResult]:
         """Cancel several jobs and return a result for each. See `JobQueue.cancel_many`."""
+        jobs = copy_plain_containers(jobs)
         return await self._send(lambda: self.sync.cancel_many(jobs))
 
     async def retry(self, job: str, attempts: int = 0, *, dependents: bool = True) -> str:
@@ -327,6 +334,7 @@ class AsyncJobQueue(AsyncBulkOperationsMixin):
         self, jobs: Iterable[str], attempts: int = 0, *, dependents: bool = True
     ) -> Sequence[JobActionResult]:
         """Run several dead or cancelled jobs again and return a result for each. See `JobQueue.retry_many`."""
+        jobs = copy_plain_containers(jobs)
         return await self._send(lambda: self.sync.retry_many(jobs, attempts, dependents=dependents))
 
     async def purge(self, job: str) -> None:
@@ -335,10 +343,12 @@ class AsyncJobQueue(AsyncBulkOperationsMixin):
 
     async def purge_many(self, jobs: Iterable[str]) -> Sequence[JobActionResult]:
         """Delete several finished jobs and return a result for each. See `JobQueue.purge_many`."""
+        jobs = copy_plain_containers(jobs)
         return await self._send(lambda: self.sync.purge_many(jobs))
 
     async def update(self, job: str, **changes: Any) -> str:
         """Change the arguments, priority, queue or start time of a job that is yet to run. See `JobQueue.update`."""
+        changes = copy_plain_containers(changes)
         return await self._send(lambda: self.sync.update(job, **changes))
 
     async def get_queue(self, queue: str, start: str = "", *, stale: bool = False) -> QueueDetails:
@@ -436,12 +446,14 @@ class AsyncSchedules:
 
     async def set(self, name: str, task: "str | Submittable[..., Any]", *args: Any, **options: Any) -> ScheduleVersion:
         """Create or replace a schedule that submits a job periodically. See `Schedules.set`."""
+        args, options = copy_plain_containers((args, options))
         return await self._call(lambda: self._sync.set(name, task, *args, **options))
 
     async def sync(
         self, schedules: Mapping[str, Mapping[str, Any]], *, group: str | None, dry_run: bool = False
     ) -> ScheduleChanges:
         """Save the declared schedules of a group, and drop its other schedules. See `Schedules.sync`."""
+        schedules = copy_plain_containers(schedules)
         return await self._call(lambda: self._sync.sync(schedules, group=group, dry_run=dry_run))
 
     async def drop(self, name: str) -> None:

@@ -64,6 +64,7 @@ class BulkOperationsMixin:
                 ID), `partition` and `worker` each match one value. `arguments` and `error` match a part of that text.
                 `error_pattern` matches the errors that `task_stats` groups under this `pattern`.
                 `since` and `before` bound the submission time, for example in seconds since the epoch.
+                A filter of None is omitted, and so selects more jobs.
 
         Returns:
             A handle for the operation, which continues in the background.
@@ -80,7 +81,7 @@ class BulkOperationsMixin:
         Args:
             attempts: Number of new attempts to allow each job, or 0 for its original `max_attempts`.
             dependents: Also restore the jobs that were cancelled because they depend on these jobs.
-            **wanted: Filters, as for `cancel_where`.
+            **wanted: Filters, as for `cancel_where`. A filter of None is omitted, and so selects more jobs.
 
         Returns:
             A handle for the operation, which continues in the background.
@@ -94,7 +95,7 @@ class BulkOperationsMixin:
         """Start deleting all finished jobs that match a filter.
 
         Args:
-            **wanted: Filters, as for `cancel_where`.
+            **wanted: Filters, as for `cancel_where`. A filter of None is omitted, and so selects more jobs.
 
         Returns:
             A handle for the operation, which continues in the background.

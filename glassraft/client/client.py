@@ -74,14 +74,12 @@ from glassraft.tasks.job_specs import (
     JobSpec,
     build_job_spec,
     encode_job_as_json,
-    get_dependencies,
+    encode_jobs_as_commands,
     get_task_name,
-    has_dependencies_by_list_index,
     job_to_wire,
     normalise_job_spec,
-    split_by_request_size_limit,
 )
-from glassraft.tasks.tracing import add_trace_context
+from glassraft.tasks.tracing import add_trace_context, add_trace_context_lazily
 from glassraft.tasks.typed_calls import encode_changed_arguments
 from glassraft.util.keyword_aliases import alias_of, resolve_aliases
 
@@ -354,21 +352,14 @@ class JobQueue(WaitMixin, BulkOperationsMixin, WorkerApiMixin):
             PartlySubmitted: A command other than the first failed. The jobs of earlier commands remain submitted.
         """
         fencing_params = () if by is None else (str(by[0]), by[1])
-        specs = add_trace_context([normalise_job_spec(job) for job in jobs])
-        encoded = [encode_job_as_json(job) for job in specs]
+        commands = encode_jobs_as_commands(add_trace_context_lazily(map(normalise_job_spec, jobs)))
         submitted: list[Job[Any]] = []
-        commands = list(split_by_request_size_limit(encoded, (len(get_dependencies(job)) for job in specs)))
-        if len(commands) > 1 and any(has_dependencies_by_list_index(job) for job in specs):
-            raise BadArgument(
-                "jobs that depend on each other by position must fit into one command: submit fewer at a time, "
-                "or refer to them by ID"
-            )
         for command in commands:
             try:
                 response = self._call_in_session("SubmitMany", f"[{','.join(command)}]", *fencing_params)
             except GlassraftError as error:
                 if submitted:
-                    raise PartlySubmitted(submitted, len(encoded), error) from error
+                    raise PartlySubmitted(submitted, sum(map(len, commands)), error) from error
                 raise
             submitted += parse_submitted_jobs(response, self)
         return submitted

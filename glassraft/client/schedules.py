@@ -65,6 +65,12 @@ def _schedule_to_wire(
     **options: Any,
 ) -> dict[str, Any]:
     """Convert the arguments of `Schedules.set` to the wire format of a schedule."""
+    if (listed_args := options.pop("args", None)) is not None:
+        if args:
+            raise BadArgument("pass the task's arguments either after the task or in args=[...], but not both")
+        args = listed_args
+    if not isinstance(args, list | tuple):
+        raise BadArgument(f"args must be a list, not {short_repr(args)}")
     keywords = {"kwargs": kwargs, **options} if isinstance(task, str) else kwargs or {}
     spec = build_job_spec(task, args, keywords)
     job = job_to_wire(spec if isinstance(task, str) else {**spec, **options})
@@ -87,8 +93,6 @@ def _declaration_to_wire(name: str, declaration: Any) -> dict[str, Any]:
             raise BadArgument(f'expected a dict such as {{"task": report, "every": 60}}, not {short_repr(declaration)}')
         options = dict(declaration)
         task, args, kwargs = options.pop("task"), options.pop("args", ()), options.pop("kwargs", None)
-        if not isinstance(args, list | tuple):
-            raise BadArgument(f"args must be a list, not {short_repr(args)}")
         wire = _schedule_to_wire(task, args, kwargs, **options)
         check_set_schedule_command(name, wire, LOOSEST_COMMAND_SIZE_LIMITS)
     except BadArgument as error:

@@ -8,7 +8,7 @@ from glassraft.api_types import ClaimedJob, JobActionResult, WorkerDetails
 from glassraft.client.transport import Transport
 from glassraft.jobqueue.commands.records import Completion
 from glassraft.rpc.xmlrpc_faults import Fault
-from glassraft.tasks.job_specs import job_to_wire, normalise_job_spec
+from glassraft.tasks.job_specs import encode_job_as_json, normalise_job_spec
 
 
 class ClaimedJobs(list[ClaimedJob]):
@@ -90,5 +90,5 @@ def error_for_rejected_job(response: Mapping[str, Any]) -> Fault:
 def encode_job_success_report(item: Sequence[Any]) -> Sequence[Any]:
     """Convert a job's success report to wire format: `(job, token, result)`, plus any follow-up jobs."""
     job, token, result, *submit = item
-    jobs = [job_to_wire(normalise_job_spec(each)) for each in (submit[0] if submit else ())]
+    jobs = [json.loads(encode_job_as_json(normalise_job_spec(each))) for each in (submit[0] if submit else ())]
     return Completion(job, token, result, jobs).to_wire()

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any, Generic, NamedTuple, TypeVar
 
 from glassraft.client.batches import Batch
 from glassraft.errors import BadArgument
+from glassraft.tasks.argument_copies import copy_job_spec, copy_plain_containers
 from glassraft.tasks.default_queue import default_queue
 from glassraft.tasks.job_handle import Job
 from glassraft.tasks.job_specs import JobSpec, TaskCallSpec, normalise_job_spec, reject_submitted_jobs
@@ -152,7 +153,7 @@ def map(
     """
     if not hasattr(task, "spec"):  # `from glassraft import *` shadows the built-in `map`.
         raise BadArgument(f"map needs a task, not {task!r}; Python's built-in map is available as builtins.map")
-    then = None if then is None else normalise_job_spec(then)  # Reject it before anything is submitted.
+    then = None if then is None else copy_job_spec(normalise_job_spec(then))  # Reject it before any submission.
     target = queue or default_queue()
     batch = target.batch(name)
     jobs = batch.submit_many(task.spec(*(item if isinstance(item, tuple) else (item,))) for item in items)
@@ -196,7 +197,7 @@ def on_failure(job: JobSpec, then: "Submittable[Any, Any] | str | JobSpec") -> M
     spec = normalise_job_spec(job)
     if spec.get("on_dead") is not None:
         raise BadArgument("the job already has an on_dead handler, and only one is allowed")
-    return TaskCallSpec(spec, on_dead=then)
+    return TaskCallSpec(copy_plain_containers({**spec, "on_dead": then}))
 
 
 def _add_dependencies(job: JobSpec, dependencies: Iterable[str | int]) -> Mapping[str, Any]:

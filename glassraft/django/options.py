@@ -11,6 +11,7 @@ from glassraft.client.addresses import ClusterLocation
 from glassraft.client.client import DEFAULT_TIMEOUT_S
 from glassraft.django import tasks_api
 from glassraft.errors import BadArgument
+from glassraft.tasks.argument_copies import copy_plain_containers
 from glassraft.tasks.job_specs import drop_alternatives
 from glassraft.tasks.options import check_options
 from glassraft.tasks.registry import Submittable
@@ -32,7 +33,7 @@ class TaskWithOptions(tasks_api.Task):
 
     def __init__(self, *, job_options: Mapping[str, Any] | None = None, **keywords: Any) -> None:
         django_keywords, options = _split_keywords(keywords)
-        object.__setattr__(self, "job_options", _override(job_options or {}, options))
+        object.__setattr__(self, "job_options", copy_plain_containers(_override(job_options or {}, options)))
         super().__init__(**django_keywords)
 
     def using(self, **keywords: Any) -> Self:

@@ -1,7 +1,6 @@
 """Submission of a job when the database transaction commits."""
 
 from collections.abc import Callable
-from copy import deepcopy
 from typing import Any
 
 from django.db import transaction
@@ -12,6 +11,7 @@ from glassraft.django.commit_callbacks import make_commit_callback
 from glassraft.django.error_log import log_skipped_job
 from glassraft.django.options import task_name
 from glassraft.errors import GlassraftError
+from glassraft.tasks.argument_copies import copy_job_spec
 from glassraft.tasks.default_queue import default_queue
 from glassraft.tasks.job_specs import build_job_spec, encode_job_as_json
 
@@ -40,9 +40,9 @@ def submit_on_commit(task: Any, /, *args: Any, **kwargs: Any) -> None:
         json_args, json_kwargs = tasks_api.normalize_json([args, kwargs])
         _submit_after_commit(task_name(task), lambda: task.enqueue(*json_args, **json_kwargs))
     else:
-        spec, queue = dict(build_job_spec(task, args, kwargs)), default_queue()
+        spec = copy_job_spec(build_job_spec(task, args, kwargs))
+        queue = default_queue()
         encode_job_as_json(spec)
-        spec |= {name: deepcopy(spec[name]) for name in ("args", "kwargs") if name in spec}
         _submit_after_commit(spec["task"], lambda: queue.submit_many([spec]))
 
 

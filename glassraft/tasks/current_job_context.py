@@ -14,7 +14,8 @@ from typing import TYPE_CHECKING, Any, Final, ParamSpec, Protocol, TypeVar, over
 
 from glassraft.errors import BadArgument, NoJob
 from glassraft.jobqueue.validators import MAX_PROGRESS_NOTE_LENGTH
-from glassraft.tasks.default_queue import default_queue, use_worker_client_as_fallback
+from glassraft.tasks.argument_copies import copy_job_spec
+from glassraft.tasks.default_queue import queue_of_job, use_worker_client_as_fallback
 from glassraft.tasks.dependency_results import fetch_dependency_results
 from glassraft.tasks.job_handle import Progress
 from glassraft.tasks.job_specs import build_job_spec
@@ -143,7 +144,7 @@ class CurrentJob:
 
     def _get_job_with_key_and_tags(self) -> Mapping[str, Any]:
         is_from_older_node = self._claimed_job and "tags" not in self._claimed_job
-        return default_queue().get(self.id) if is_from_older_node else self._claimed_job
+        return get_queue_of_job(self).get(self.id) if is_from_older_node else self._claimed_job
 
     @overload
     def submit_on_success(self, task: "Submittable[P, Any]", /, *args: P.args, **kwargs: P.kwargs) -> None: ...
@@ -164,7 +165,7 @@ class CurrentJob:
         Raises:
             BadArgument: `task` is not a task or a name, or the arguments do not fit the task's signature.
         """
-        self._follow_up_jobs.extend(add_trace_context([build_job_spec(task, args, kwargs)]))
+        self._follow_up_jobs.extend(add_trace_context([copy_job_spec(build_job_spec(task, args, kwargs))]))
 
     @overload
     def submit(self, task: "Submittable[P, R]", /, *args: P.args, **kwargs: P.kwargs) -> "Job[R]": ...
@@ -175,8 +176,8 @@ class CurrentJob:
     def submit(self, task: Any, /, *args: Any, **kwargs: Any) -> "Job[Any]":
         """Submit a job immediately, provided that this attempt is still current, and return the job.
 
-        The job goes to the default queue, or to the worker's queue if no default is set. It remains submitted if
-        this attempt later fails; `submit_on_success` avoids that.
+        The job goes to this job's cluster. It remains submitted if this attempt later fails; `submit_on_success`
+        avoids that.
 
         Args:
             task: A task or a task name, as for `JobQueue.submit`.
@@ -187,7 +188,7 @@ class CurrentJob:
             Fault: `stale_token` if this attempt is no longer current, or any fault of `JobQueue.submit`.
             NoQueue: Neither a default queue nor the worker's queue is available.
         """
-        [job] = default_queue().submit_many([build_job_spec(task, args, kwargs)], by=(self.id, self.token))
+        [job] = get_queue_of_job(self).submit_many([build_job_spec(task, args, kwargs)], by=(self.id, self.token))
         return job
 
     def results(self) -> "Mapping[str, Any]":
@@ -200,7 +201,7 @@ class CurrentJob:
             ResultsGone: A job that had succeeded has been pruned or purged.
             NoQueue: Neither a default queue nor the worker's queue is available.
         """
-        return fetch_dependency_results(self.after, default_queue(), self.id) if self.after else {}
+        return fetch_dependency_results(self.after, get_queue_of_job(self), self.id) if self.after else {}
 
     def cancelled(self) -> bool:
         """Return True if the task should stop, for example because its job was cancelled.
@@ -351,6 +352,11 @@ def free_worker_slot_while_waiting() -> Iterator[None]:
 def get_follow_up_jobs(job: CurrentJob) -> tuple[Mapping[str, Any], ...]:
     """Return the specs of the jobs that the task asked to submit if it succeeds (`submit_on_success`)."""
     return tuple(job._follow_up_jobs)
+
+
+def get_queue_of_job(job: CurrentJob) -> "JobQueue":
+    """Return a client for the queue that holds the job, which need not be the default queue."""
+    return queue_of_job(job._channel.queue_client)
 
 
 def get_claimed_job(job: CurrentJob) -> Mapping[str, Any]:

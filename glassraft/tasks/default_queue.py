@@ -99,3 +99,18 @@ def default_queue() -> "JobQueue":
             "or use a queue explicitly, as in queue.submit(task, ...)"
         )
     return queue
+
+
+def queue_of_job(worker_client: "JobQueue | None") -> "JobQueue":
+    """Return a client for the queue that holds a running job, given its worker's client if that is in this process.
+
+    The configured client is preferred if it reaches the same queue, because it has the application's settings.
+    """
+    own = worker_client or worker_queue()
+    if own is None or (_configured_queue is not None and _is_same_queue(own, _configured_queue)):
+        return default_queue()
+    return own
+
+
+def _is_same_queue(one: "JobQueue", other: "JobQueue") -> bool:
+    return one._transport is other._transport or any(address in other.nodes for address in one.nodes)

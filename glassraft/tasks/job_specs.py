@@ -16,6 +16,7 @@ from glassraft.jobqueue.commands.job_options import (
     ALTERNATIVE_OPTIONS,
     JOB_OPTION_VALIDATORS,
     JOB_OPTIONS_BY_NAME,
+    MAX_DEPENDENCIES_PER_JOB,
     job_option_names,
 )
 from glassraft.jobqueue.time_parsing import (
@@ -227,6 +228,8 @@ def job_to_wire(job: Mapping[str, Any]) -> dict[str, Any]:
             continue
         if name == "after" and any(isinstance(each, list | tuple) for each in get_dependencies(job)):
             raise BadArgument("after must be a flat list of jobs: for a group or map, use after=first.jobs")
+        if name == "partition" and value == 0 and value is not False:  # The nodes reject only other numbers.
+            raise BadArgument(f"partition must be a string, not {value!r}: convert it with str()")
         if name == "backoff":
             wire[name] = _backoff_to_wire(value)
         elif name == "on_dead":
@@ -340,3 +343,29 @@ def split_by_request_size_limit(
         total_dependencies += dependencies
     if command:
         yield command
+
+
+def encode_jobs_as_commands(jobs: Iterable[Mapping[str, Any]]) -> list[Sequence[str]]:
+    """Encode job specs, and split them into commands. Raise `BadArgument` if their dependencies do not allow that.
+
+    Each job is encoded before the next is requested, because a generator may reuse the values that it has yielded.
+    """
+    encoded = []
+    dependency_counts = []
+    has_positions = False
+    for job in jobs:
+        encoded.append(encode_job_as_json(job))
+        count = len(get_dependencies(job))
+        dependency_counts.append(count)
+        if count and has_dependencies_by_list_index(job):
+            has_positions = True
+    commands = list(split_by_request_size_limit(encoded, dependency_counts))
+    if len(commands) > 1:
+        if has_positions:
+            raise BadArgument(
+                "jobs that depend on each other by position must fit into one command: submit fewer at a time, "
+                "or refer to them by ID"
+            )
+        if max(dependency_counts) > MAX_DEPENDENCIES_PER_JOB:  # The nodes would accept the earlier commands.
+            raise BadArgument(f"after can list up to {MAX_DEPENDENCIES_PER_JOB:,} jobs: depend on a batch instead")
+    return commands

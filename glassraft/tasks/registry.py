@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Any, Final, Generic, ParamSpec, SupportsIndex,
 
 from glassraft.errors import BadArgument, ResultsGone
 from glassraft.jobqueue.validators import check_name, normalise_name
+from glassraft.tasks.argument_copies import copy_plain_containers
 from glassraft.tasks.callables import (
     check_arguments_not_shifted,
     check_task_callable,
@@ -89,6 +90,8 @@ class Submittable(Generic[P, R]):
     def spec(self, /, *args: P.args, **kwargs: P.kwargs) -> Mapping[str, Any]:
         """Return a job spec for `JobQueue.submit_many` or a workflow, without submitting it.
 
+        Plain lists, dictionaries and tuples are copied. Other arguments of an untyped task are read at submission.
+
         Args:
             *args: Positional arguments for the task.
             **kwargs: Keyword arguments for the task.
@@ -99,6 +102,8 @@ class Submittable(Generic[P, R]):
         if self._codec is None:
             self.arguments(args, kwargs)
         stored_args, stored_kwargs = self.encode_call(args, kwargs)
+        stored_args = copy_plain_containers(stored_args)
+        stored_kwargs = copy_plain_containers(stored_kwargs)
         return TaskCallSpec({"task": self.name, "args": stored_args, "kwargs": stored_kwargs, **self.job_options})
 
     def options(self, **options: Unpack[CallOptions]) -> "Submittable[P, R]":
@@ -113,7 +118,7 @@ class Submittable(Generic[P, R]):
             BadArgument: An option is unknown or invalid, or conflicts with another option.
         """
         given = [name for name, value in options.items() if value is not None]
-        merged = {**drop_alternatives(self.job_options, given), **options}
+        merged = {**drop_alternatives(self.job_options, given), **copy_plain_containers(options)}
         check_options(self.name, merged)
         other = Submittable(self.name, self.function, merged)
         other._cached_signature = self._function_signature
