@@ -30,6 +30,7 @@ from glassraft.tasks.default_queue import configure, configured_queue, default_q
 from glassraft.tasks.django_connections import run_inline_jobs_in_thread
 from glassraft.tasks.hooks import restart_process_in_loop
 from glassraft.tasks.job_handle import Job
+from glassraft.tasks.job_specs import resolve_django_task
 from glassraft.tasks.registry import Submittable
 
 __all__ = ["ManualClock", "assert_submitted", "drain", "drain_async", "isolated_queue", "submitted"]
@@ -161,6 +162,7 @@ def assert_submitted(task: Submittable[Any, Any], /, *args: Any, **kwargs: Any) 
         BadArgument: The arguments do not fit the task's signature.
         NoQueue: No default queue is set.
     """
+    task = resolve_django_task(task)
     expected = _normalise_arguments(task, args, kwargs) if args or kwargs else None
     seen = []
     for job, details in submitted(task):

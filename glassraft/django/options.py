@@ -14,7 +14,7 @@ from glassraft.errors import BadArgument
 from glassraft.tasks.argument_copies import copy_plain_containers
 from glassraft.tasks.job_specs import drop_alternatives
 from glassraft.tasks.options import check_options
-from glassraft.tasks.registry import Submittable
+from glassraft.tasks.registry import TASKS, Submittable
 from glassraft.tasks.task_definition_location import MAIN_MODULE_NAMES
 
 DEFAULT_JOB_OPTIONS: Final = {"max_attempts": 1}
@@ -43,6 +43,14 @@ class TaskWithOptions(tasks_api.Task):
             raise tasks_api.InvalidTask(f"task {task_name(self)}: {name} applies to every job, so pass it to @task")
         task: Self = super().using(**django_keywords)
         return replace(task, job_options=_override(self.job_options, options)) if options else task
+
+    def to_submittable(self) -> Submittable[..., Any]:
+        """Return the registered Glassraft task, with only the options in which this task differs from it."""
+        registered = TASKS[task_name(self)]
+        settings = getattr(self.get_backend(), "settings", BackendOptions())  # `using` can select any backend.
+        options = stored_options(settings.options_for(self))
+        changed = {name: value for name, value in options.items() if value != registered.job_options.get(name)}
+        return Submittable(registered.name, registered.function, changed)
 
 
 @dataclass(frozen=True, slots=True)

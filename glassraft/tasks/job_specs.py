@@ -125,6 +125,9 @@ def _on_dead_option_to_wire(value: Any) -> Any:
     """Convert `on_dead`, the job to submit if another one dies, to wire format, with its task's default options."""
     if isinstance(value, str):
         name, defaults = value, DEFAULT_JOB_OPTIONS_BY_TASK.get(value, {})
+    elif hasattr(value, "to_submittable"):  # A Django task.
+        defaults = normalise_job_spec({"task": value})
+        name = defaults["task"]
     elif hasattr(value, "job_options"):
         name, defaults = value.name, value.job_options
     else:
@@ -260,9 +263,14 @@ def registered_spelling(task: str) -> str:
     return task if found is None else found.name
 
 
+def resolve_django_task(task: Any) -> Any:
+    """Return the Glassraft task that runs a Django task, and any other value unchanged."""
+    return task.to_submittable() if hasattr(task, "to_submittable") else task
+
+
 def get_task_name(task: Any) -> Any:
     """Return the name of a task object, and any other value unchanged."""
-    return task.name if hasattr(task, "job_options") else task
+    return resolve_django_task(task).name if hasattr(task, "job_options") else task
 
 
 def reject_submitted_jobs(specs: Iterable[object]) -> None:
@@ -302,7 +310,7 @@ def normalise_job_spec(job: JobSpec) -> Mapping[str, Any]:
     task: Any = job.get("task")
     name = get_task_name(task)
     if name is not task:
-        job = merge_options(task.job_options, {**job, "task": name})
+        job = merge_options(resolve_django_task(task).job_options, {**job, "task": name})
     if isinstance(name, str) and (registered := registered_spelling(name)) != name:
         name, job = registered, {**job, "task": registered}
     defaults = DEFAULT_JOB_OPTIONS_BY_TASK.get(name) if isinstance(name, str) else None
