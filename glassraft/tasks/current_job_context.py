@@ -6,6 +6,7 @@ invocation.py sets the current job around each call of a task. The task communic
 
 import logging
 import sys
+import threading
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from contextvars import ContextVar
@@ -20,6 +21,7 @@ from glassraft.tasks.dependency_results import fetch_dependency_results
 from glassraft.tasks.job_handle import Progress
 from glassraft.tasks.job_specs import build_job_spec
 from glassraft.tasks.tracing import add_trace_context
+from glassraft.util.at_fork import init_now_and_after_fork
 
 if TYPE_CHECKING:
     from glassraft.client.client import JobQueue
@@ -332,6 +334,32 @@ def _is_in_event_loop() -> bool:
     return asyncio is not None and asyncio._get_running_loop() is not None
 
 
+class _WaitCounter:
+    """The number of waits in progress per running job. A task can wait in several threads at once."""
+
+    def __init__(self) -> None:
+        init_now_and_after_fork(self)
+
+    def init_fork_unsafe_state(self) -> None:
+        self._lock = threading.Lock()
+        self._counts: dict[int, int] = {}
+
+    def begin_wait(self, job: CurrentJob) -> None:
+        with self._lock:
+            self._counts[id(job)] = self._counts.get(id(job), 0) + 1
+        job._channel.set_blocked_on_other_jobs(True)  # Not under the lock, because an inline queue runs jobs here.
+
+    def end_wait(self, job: CurrentJob) -> None:
+        with self._lock:
+            if remaining := self._counts.pop(id(job), 1) - 1:
+                self._counts[id(job)] = remaining
+            else:
+                job._channel.set_blocked_on_other_jobs(False)
+
+
+_WAIT_COUNTER: Final = _WaitCounter()
+
+
 @contextmanager
 def free_worker_slot_while_waiting() -> Iterator[None]:
     """Mark the current job, if there is one, as waiting within the block.
@@ -342,11 +370,11 @@ def free_worker_slot_while_waiting() -> Iterator[None]:
     if current is None:
         yield
         return
-    current._channel.set_blocked_on_other_jobs(True)
     try:
+        _WAIT_COUNTER.begin_wait(current)
         yield
     finally:
-        current._channel.set_blocked_on_other_jobs(False)
+        _WAIT_COUNTER.end_wait(current)
 
 
 def get_follow_up_jobs(job: CurrentJob) -> tuple[Mapping[str, Any], ...]:

@@ -7,9 +7,10 @@ import pytest
 
 from glassraft import JobQueue, Worker, using
 from glassraft.jobqueue.commands.job_options import MAX_PRIORITY
-from glassraft.tasks.current_job_context import record_awaited_jobs, use_as_current_job
+from glassraft.tasks.current_job_context import free_worker_slot_while_waiting, record_awaited_jobs, use_as_current_job
 from glassraft.testing import drain
 from glassraft.worker.core import slots
+from glassraft.worker.executors.base import InProcessJobHandle
 from glassraft.worker.queue_client_interface import LOGGER
 from tests.conftest import MakeCluster
 from tests.support import library_tasks as tasks
@@ -93,3 +94,12 @@ def test_nested_jobs_finish_with_inline_queue_and_drain() -> None:
         job = tasks.sums_below.submit(3)
         drain(queue)
         assert job.result(10) == 6
+
+
+def test_slot_is_lent_until_the_last_of_several_waits_has_ended() -> None:
+    handle = InProcessJobHandle()
+    with use_as_current_job(CLAIMED_JOB, handle), free_worker_slot_while_waiting():
+        with free_worker_slot_while_waiting():
+            pass
+        assert handle.is_waiting_for_jobs()
+    assert not handle.is_waiting_for_jobs()
