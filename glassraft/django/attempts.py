@@ -1,6 +1,7 @@
 """The task context and the signals that Django's API prescribes for each attempt at a job in a worker."""
 
 import json
+import time
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from traceback import format_exception
@@ -9,9 +10,10 @@ from typing import Any, Final
 from django.utils import timezone
 
 from glassraft.django import results, tasks_api
+from glassraft.django.retry_prediction import will_run_again
 from glassraft.errors import BadArgument, GlassraftError
-from glassraft.jobqueue.validators import encode_payload
-from glassraft.tasks.current_job_context import current_job, get_claimed_job
+from glassraft.jobqueue.validators import DEFAULT_COMMAND_SIZE_LIMITS, SizeLimits, check_payload_size, encode_payload
+from glassraft.tasks.current_job_context import current_job, get_claimed_job, get_queue_of_job
 from glassraft.tasks.exception_groups import find_decisive_error
 from glassraft.tasks.outcomes import Cancel, GiveUp, Snooze
 from glassraft.tasks.registry import TASKS
@@ -53,8 +55,9 @@ class Attempt:
 
     def __init__(self, task: Any, alias: str, args: Sequence[Any], kwargs: Mapping[str, Any]) -> None:
         job, now = current_job(), timezone.now()
-        self._job = get_claimed_job(job)
-        task = results.task_of_job(task, self._job, alias)
+        self._job = job
+        self._started_at = time.monotonic()
+        task = results.task_of_job(task, get_claimed_job(job), alias)
         self._sender = type(tasks_api.task_backends[alias])
         result_id = results.result_id_of_job(job.id, job.tags)
         self._result = results.new_result(task, result_id, args, kwargs, result_class=_RunningTaskResult)
@@ -75,7 +78,7 @@ class Attempt:
             raise value
         try:
             value = json.loads(json.dumps(tasks_api.normalize_json(value)))  # Keys become strings, as in a JSONField.
-            encode_payload(value, "result")  # Django's check allows NaN and any size.
+            self._check_result_size(encode_payload(value, "result"))  # Django's check allows NaN and any size.
         except (TypeError, ValueError, BadArgument) as error:
             raise InvalidReturnValue(f"the task's return value cannot be stored: {error}") from None
         self._finish(status=tasks_api.TaskResultStatus.SUCCESSFUL, finished_at=timezone.now(), _return_value=value)
@@ -83,23 +86,27 @@ class Attempt:
 
     def report_error(self, error: BaseException) -> None:
         """Send `task_finished` for a task that raised `error`. Call this while the exception is being handled."""
-        cause = find_decisive_error(TASKS[self._job["task"]], error)
-        if isinstance(cause, Snooze):
+        cause = find_decisive_error(TASKS[self._job.task], error)
+        if not isinstance(cause, Snooze):
+            path = f"{type(cause).__module__}.{type(cause).__qualname__}"
+            with suppress(GlassraftError):  # An outage must not replace the task's own exception.
+                self._result.errors.append(
+                    results.JobError(exception_class_path=path, traceback="".join(format_exception(error)))
+                )
+        if will_run_again(self._job, cause, time.monotonic() - self._started_at):
             self._finish(status=tasks_api.TaskResultStatus.READY)
-            return
-        path = f"{type(cause).__module__}.{type(cause).__qualname__}"
-        with suppress(GlassraftError):  # An outage must not replace the task's own exception.
-            self._result.errors.append(
-                results.JobError(exception_class_path=path, traceback="".join(format_exception(error)))
-            )
-        if self._will_retry(cause):  # Django logs FAILED as an error, which it also mails to the admins.
-            self._finish(status=tasks_api.TaskResultStatus.READY)
-        else:
+        else:  # Django logs FAILED as an error, which it also mails to the admins.
             self._finish(status=tasks_api.TaskResultStatus.FAILED, finished_at=timezone.now())
 
-    def _will_retry(self, error: BaseException) -> bool:
-        has_attempts_left = self._job["failures"] + 1 < self._job["max_attempts"]
-        return has_attempts_left and not isinstance(error, Cancel) and TASKS[self._job["task"]].may_retry(error)
+    def _check_result_size(self, encoded: str) -> None:
+        """Raise `TooLarge` if the cluster would reject a result. Only a result above the default costs a request."""
+        if len(encoded) <= DEFAULT_COMMAND_SIZE_LIMITS.max_payload_bytes:
+            return
+        try:
+            limit = get_queue_of_job(self._job).get_cluster()["settings"]["payload_bytes"]
+        except GlassraftError:  # An outage must not discard the result.
+            return
+        check_payload_size(encoded, "result", SizeLimits(max_payload_bytes=limit))
 
     def _finish(self, **fields: Any) -> None:
         self._update(**fields)

@@ -20,11 +20,11 @@ from django.utils import timezone
 from shop import tasks
 from shop.models import Order
 
-from glassraft import BadArgument, JobFailed, JobQueue, NoQuorum, using
+from glassraft import BadArgument, JobFailed, JobQueue, NoQuorum, Worker, using
 from glassraft.django import get_queue, submit_on_commit
 from glassraft.django.tasks_api import InvalidTask, TaskResultDoesNotExist, signals, task_backends
 from glassraft.tasks.registry import TASKS
-from glassraft.testing import ManualClock, drain
+from glassraft.testing import ManualClock, assert_submitted, drain
 
 
 def backend_with(**options):
@@ -307,11 +307,56 @@ class Signals(QueueTestCase):
             assert "typed=True" not in error.traceback
         assert seen == ["FAILED"] * 3
 
+    def assert_signalled_and_stored(self, status, result, run=drain):
+        seen = []
+        self.connect(signals.task_finished, lambda task_result, **_: seen.append(task_result.status))
+        run()
+        result.refresh()
+        assert (seen, result.status) == ([status], status)
+
+    def test_status_of_a_large_result_follows_the_limit_of_the_cluster(self):
+        self.assert_signalled_and_stored("FAILED", tasks.repeat.enqueue("x", 300_000))
+        self.queue.set_cluster(payload_bytes=400_000)
+        self.assert_signalled_and_stored("SUCCESSFUL", tasks.repeat.enqueue("x", 300_000))
+
+    def test_attempt_is_the_last_if_the_next_would_miss_the_deadline(self):
+        for status, start_within in (("FAILED", 30), ("READY", 3_600)):
+            for backoff in ({"delays": [60]}, {"base": 60}):
+                failing = tasks.fail_by_name.using(max_attempts=5, start_within=start_within, backoff=backoff)
+                self.assert_signalled_and_stored(status, failing.enqueue("json"))
+            snoozing = tasks.raise_group.using(start_within=start_within)
+            self.assert_signalled_and_stored(status, snoozing.enqueue("snooze"))
+
+    def test_failure_after_a_request_to_cancel_is_the_last_attempt(self):
+        self.connect(signals.task_started, lambda task_result, **_: self.queue.cancel(task_result.id))
+        with mock.patch("glassraft.CurrentJob.cancelled", return_value=True):
+            self.assert_signalled_and_stored("FAILED", tasks.fail_by_name.using(max_attempts=5).enqueue("json"))
+
+    def test_timeout_of_an_async_task_follows_the_rules_for_job_timed_out(self):
+        result = tasks.hang_async.enqueue()
+        self.assert_signalled_and_stored("READY", result, lambda: Worker(self.queue).run(burst=True))
+
     def test_failing_receiver_does_not_affect_the_job(self):
         for signal in (signals.task_started, signals.task_finished):
             self.connect(signal, lambda **_: 1 / 0)
         with self.assertLogs("django.dispatch"):
             assert self.finished(tasks.add.enqueue(1, 2)).return_value == 3
+
+
+class InPlaceOfNativeTasks(QueueTestCase):
+    def test_task_matches_its_jobs(self):
+        job = tasks.add.using(priority=3).enqueue(1, b=2).id
+        assert [each["id"] for each in self.queue.list(task=tasks.add)["jobs"]] == [job]
+        assert assert_submitted(tasks.add, 1, 2) == assert_submitted(tasks.add.using(priority=3)) == job
+        for other, args in ((tasks.add, (1, 3)), (tasks.add.using(priority=4), ())):
+            with pytest.raises(AssertionError):
+                assert_submitted(other, *args)
+
+    def test_task_in_a_spec_or_as_a_handler_has_its_name_and_options(self):
+        spec = {"task": tasks.add.using(priority=3), "args": [1, 2], "on_dead": tasks.echo_async}
+        job = self.queue.submit_many([spec])[0].refresh()
+        assert (job["task"], job["priority"], job["max_attempts"]) == ("shop.tasks.add", 3, 1)
+        assert (job["on_dead"]["task"], job["on_dead"]["priority"]) == ("shop.tasks.echo_async", 5)
 
 
 class ExceptionGroups(QueueTestCase):

@@ -1,5 +1,6 @@
 """Django tasks."""
 
+import asyncio
 import functools
 import json
 import threading
@@ -94,6 +95,16 @@ def cancel_itself():
 @task_with_job_options(timeout=1)
 def hang():
     threading.Event().wait()
+
+
+@task_with_job_options(timeout=1, max_attempts=2, retry_on=glassraft.JobTimedOut, backoff={"delays": [3_600]})
+async def hang_async():
+    await asyncio.Event().wait()
+
+
+@task
+def repeat(text, count):
+    return text * count
 
 
 @task
