@@ -21,6 +21,15 @@ _UNIT_BY_NAME: Final = {name: unit for unit, names in _UNIT_ALIASES.items() for 
 _NUMBER_WITH_UNIT_RE: Final = re.compile(r"(?<!\d)(\d+(?:\.\d+)?)\s*([a-z]+)\s*")
 _NUMBER_RE: Final = re.compile(r"\d+(?:\.\d+)?")
 _DATE_RE: Final = re.compile(r"(\d{4})-(\d{1,2})-(\d{1,2})(?:(?:\s*T\s*|\s+)(\d{1,2}):(\d\d.*))?")
+_TIME_WITH_SECONDS_RE: Final = re.compile(r"\d:\d\d:\d\d|\D\d{6}")
+
+_YEAR: Final = r"(19|20)\d\d"
+_MONTH: Final = r"(0[1-9]|1[0-2])"
+_DAY: Final = r"(0[1-9]|[12]\d|3[01])"
+_UNSEPARATED_DATE_AND_TIME_RE: Final = re.compile(
+    rf"({_YEAR}{_MONTH}{_DAY}|{_DAY}{_MONTH}{_YEAR}|{_MONTH}{_DAY}{_YEAR})[0-2]\d[0-5]\d(\.\d+)?"
+)
+"""Twelve digits such as 202612241800. As a Unix time, they would lie centuries in the future."""
 
 _INTS_THAT_LOOK_LIKE_YYYYMMDD: Final = range(1900_01_01, 2100_12_32)
 MAX_PLAUSIBLE_TIMESTAMP_AGE_S: Final = 365 * 86_400.0
@@ -50,6 +59,7 @@ def parse_timestamp(text: str) -> float:
     """Convert a time such as "2026-12-24 18:00" (local by default) to Unix time, or raise `BadArgument`."""
     normalised = text.strip()
     if _NUMBER_RE.fullmatch(normalised) and len(normalised) != len("20261224"):
+        _reject_unseparated_date_and_time(normalised)
         return float(normalised)
     date = _DATE_RE.fullmatch(normalised)
     if date:
@@ -57,12 +67,31 @@ def parse_timestamp(text: str) -> float:
         time_part = f"T{hour:0>2}:{rest.replace(' ', '')}" if hour else ""
         normalised = f"{year}-{month:0>2}-{day:0>2}{time_part}"
     try:
-        return datetime.fromisoformat(normalised).timestamp()
+        parsed = datetime.fromisoformat(normalised)
+        timestamp = parsed.timestamp()
     except (ValueError, OverflowError, OSError):
         now = time.strftime("%Y-%m-%dT%H:%M")
         raise BadArgument(
             f"a timestamp must be a date and time such as {now}, or seconds since 1970, not {short_repr(text)}"
         ) from None
+    if _has_misread_fraction(normalised, parsed):
+        raise BadArgument(f"the time in {short_repr(text)} is ambiguous: write it with colons, such as 18:45")
+    return timestamp
+
+
+def _has_misread_fraction(text: str, parsed: datetime) -> bool:
+    """Return True if `fromisoformat` took minutes or seconds for a fraction of a second, as in 18.45 or +05.30."""
+    offset = parsed.utcoffset()
+    if offset and offset.microseconds:
+        return True
+    return parsed.microsecond > 0 and not _TIME_WITH_SECONDS_RE.search(text)
+
+
+def _reject_unseparated_date_and_time(number: str) -> None:
+    if _UNSEPARATED_DATE_AND_TIME_RE.fullmatch(number):
+        raise BadArgument(
+            f"{short_repr(number)} would be read as seconds since 1970: write a time such as '2026-12-24 18:00'"
+        )
 
 
 def check_timestamp_not_too_old(at: float) -> float:
@@ -77,9 +106,11 @@ def check_timestamp_not_too_old(at: float) -> float:
 
 
 def reject_yyyymmdd_integer(at: object) -> None:
-    """Raise `BadArgument` for an integer that looks like a date, such as 20261224.
+    """Raise `BadArgument` for an integer that looks like a date, such as 20261224 or 202612241800.
 
-    It would otherwise be read as a Unix time in 1970.
+    It would otherwise be read as a Unix time in 1970 or in the distant future.
     """
     if type(at) is int and at in _INTS_THAT_LOOK_LIKE_YYYYMMDD:
         raise BadArgument(f"{at} would be read as seconds since 1970: write a date as a string, such as '2026-12-24'")
+    if type(at) is int and 0 < at < 1e12:
+        _reject_unseparated_date_and_time(str(at))

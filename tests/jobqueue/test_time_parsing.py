@@ -116,3 +116,25 @@ def test_numbers_are_epoch_seconds_and_date_like_number_is_rejected() -> None:
     }
     with pytest.raises(BadArgument, match="at: 20261218 would be read as seconds since 1970: write a date as a string"):
         job_to_wire({"at": 20261218})
+
+
+@pytest.mark.parametrize("clock", ["18.45", "18,45", "18:45.30", "1845.5", "18.45+02:00", "18:45:00+05.30"])
+def test_fraction_of_an_hour_or_minute_is_rejected(clock: str) -> None:
+    with pytest.raises(BadArgument, match="with colons"):
+        job_to_wire({"at": f"2090-06-24 {clock}"})
+
+
+@pytest.mark.parametrize(("clock", "seconds"), [("18.00", 0), ("18:00:01.5", 1.5), ("180001,5", 1.5)])
+def test_unambiguous_fraction_is_accepted(clock: str, seconds: float) -> None:
+    assert time_parsing.parse_timestamp(f"2090-06-24 {clock}") == datetime(2090, 6, 24, 18).timestamp() + seconds
+
+
+@pytest.mark.parametrize("at", ["202806241845", 202806241845, "240620281845", "062420281845"])
+def test_date_and_time_without_separators_is_rejected(at: str | int) -> None:
+    with pytest.raises(BadArgument, match="would be read as seconds since 1970"):
+        job_to_wire({"at": at})
+
+
+@pytest.mark.parametrize("text", ["2028062418", "200000000000", "253402300799"])
+def test_distant_epoch_seconds_are_accepted(text: str) -> None:
+    assert time_parsing.parse_timestamp(text) == int(text)
