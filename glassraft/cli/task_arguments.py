@@ -7,6 +7,7 @@ If the signature gives no type, a string is parsed as JSON, unless the value wou
 import enum
 import inspect
 import json
+import re
 import types
 import typing
 from collections.abc import Callable, Iterator, Sequence
@@ -15,13 +16,15 @@ from typing import Any, Final
 
 from glassraft.errors import BadArgument
 from glassraft.jobqueue.validators import short_repr
-from glassraft.tasks.callables import get_signature
+from glassraft.tasks.annotations import evaluate_parameters
 from glassraft.util import text_file_decoding
 
 _SCALAR_TYPES: Final = (str, bool, int, float, type(None))
 _JSON_ARRAY_OR_OBJECT_TYPE: Final = object
 """A marker for non-scalar types: lists, objects, and types that a task builds from a string, such as `Path`."""
 _ALL_JSON_TYPES: Final[frozenset[type]] = frozenset((*_SCALAR_TYPES, _JSON_ARRAY_OR_OBJECT_TYPE))
+_LABELLED_TEXT_RE: Final = re.compile(r"\s*\[[^\W\d][\w -]*\]:?\s*\w")
+"""The start of text such as "[URGENT] call", which is not a mistyped list."""
 
 JsonTypes = frozenset[type]
 """The set of JSON types that a parameter accepts."""
@@ -32,28 +35,31 @@ def parse_task_arguments(strings: Sequence[str], function: Callable[..., Any] | 
 
     Raise `BadArgument` if a string does not match its parameter's type.
     """
-    parameters = chain(
-        _positional_parameters(function) if function else (), repeat(("an argument", Any, _ALL_JSON_TYPES))
-    )
-    return [parse_argument(text, *parameter) for text, parameter in zip(strings, parameters, strict=False)]
+    parameters = chain(_positional_parameters(function) if function else (), repeat(None))
+    return [_parse_positional_argument(text, parameter) for text, parameter in zip(strings, parameters, strict=False)]
 
 
-def _resolve_signature(function: Callable[..., Any]) -> inspect.Signature:
-    """Return a task's signature, with annotations that are strings evaluated if possible."""
-    try:
-        return inspect.signature(function, eval_str=True)
-    except Exception:  # an annotation that only a type checker can resolve
-        return get_signature(function)
-
-
-def _positional_parameters(function: Callable[..., Any]) -> Iterator[tuple[str, Any, JsonTypes]]:
-    """Yield the name, annotation and JSON types of each positional parameter. `*args` repeats indefinitely."""
-    for parameter in _resolve_signature(function).parameters.values():
-        entry = parameter.name, parameter.annotation, parameter_json_types(parameter)
+def _positional_parameters(function: Callable[..., Any]) -> Iterator[inspect.Parameter]:
+    """Yield each positional parameter. `*args` repeats indefinitely."""
+    for parameter in evaluate_parameters(function):
         if parameter.kind is parameter.VAR_POSITIONAL:
-            yield from repeat(entry)
+            yield from repeat(parameter)
         if parameter.kind in (parameter.POSITIONAL_ONLY, parameter.POSITIONAL_OR_KEYWORD):
-            yield entry
+            yield parameter
+
+
+def _parse_positional_argument(text: str, parameter: inspect.Parameter | None) -> Any:
+    if parameter is None:
+        return parse_argument(text, "an argument", Any, _ALL_JSON_TYPES)
+    if expects_boolean(parameter) and text.strip().lower() in ("true", "false"):
+        text = text.strip().lower()
+    return parse_argument(text, parameter.name, parameter.annotation, parameter_json_types(parameter))
+
+
+def expects_boolean(parameter: inspect.Parameter) -> bool:
+    """Return True if a parameter's annotation or default shows that "False" means a boolean, and not text."""
+    json_types = _annotation_json_types(parameter.annotation)
+    return bool in json_types and (str not in json_types or isinstance(parameter.default, bool))
 
 
 def parameter_json_types(parameter: inspect.Parameter) -> JsonTypes:
@@ -67,13 +73,16 @@ def parameter_json_types(parameter: inspect.Parameter) -> JsonTypes:
 
 def parse_argument(text: str, name: str, annotation: Any, json_types: JsonTypes) -> Any:
     """Convert a string to the value of one parameter, or raise `BadArgument`."""
+    if str in json_types and _LABELLED_TEXT_RE.match(text):
+        return text
     looks_like_json = text.lstrip()[:1] in ("[", "{", '"')
     try:
         value = text_file_decoding.parse_json(text, f"{name} {short_repr(text)}")
         is_json = True
-    except BadArgument:
+    except BadArgument as error:
         if looks_like_json and _JSON_ARRAY_OR_OBJECT_TYPE in json_types:
-            raise
+            remedy = "; if it is text, annotate the parameter as str" if str in json_types else ""
+            raise BadArgument(f"{error}{remedy}") from None
         value, is_json = None, False
     if text in ("0", "1") and json_types <= {bool, type(None)}:
         return text == "1"

@@ -2,11 +2,12 @@
 
 import collections.abc
 import functools
+import inspect
 import operator
 import sys
 import types
 import typing
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 
 from glassraft.tasks.callables import get_signature, iter_layers
@@ -46,6 +47,34 @@ class AnnotationScope:
         """Return an annotation with its strings evaluated. Raise `NameError` if a name is not defined."""
         holder = types.SimpleNamespace(__annotations__={"value": annotation})
         return typing.get_type_hints(holder, self._global_names, self._local_names, include_extras=True)["value"]
+
+
+def evaluate_parameters(function: Callable[..., Any]) -> Iterator[inspect.Parameter]:
+    """Yield a function's parameters, evaluating each annotation separately so that one failure affects no other."""
+    scope = AnnotationScope(function)
+    for parameter in get_signature(function).parameters.values():
+        try:
+            annotation = _expand_aliases(scope.evaluate(parameter.annotation), {})
+        except Exception:  # The annotation may use a name that is imported only for type checking.
+            annotation = parameter.annotation
+        yield parameter.replace(annotation=annotation)
+
+
+def _expand_aliases(annotation: Any, type_arguments: Mapping[Any, Any]) -> Any:
+    """Replace the aliases of `type` statements with their values, except in containers, where they may be recursive."""
+    origin, members = typing.get_origin(annotation), typing.get_args(annotation)
+    expanded = (_expand_aliases(each, type_arguments) for each in members)
+    alias = origin or annotation
+    if type(alias).__name__ == "TypeAliasType":  # Python 3.11 lacks this class, and typing_extensions has its own.
+        return _expand_aliases(alias.__value__, dict(zip(alias.__type_params__, expanded, strict=False)))
+    if origin is typing.Annotated:
+        return typing.Annotated[next(expanded), *members[1:]]
+    if origin in (typing.Union, types.UnionType):
+        alternatives = tuple(expanded)
+        return annotation if alternatives == members else typing.Union[*alternatives]
+    if isinstance(annotation, typing.TypeVar):
+        return type_arguments.get(annotation, annotation)
+    return annotation
 
 
 def stored_result_type(annotation: Any) -> Any:

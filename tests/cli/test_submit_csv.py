@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator
 from datetime import date, datetime
 from decimal import Decimal
 from pathlib import Path
-from typing import Any
+from typing import Any, Literal
 
 import pytest
 
@@ -371,3 +371,17 @@ def test_huge_value_is_rejected_without_being_copied(form: bytes, submit: Submit
         tracemalloc.stop()
     assert re.search(r"a\.csv:2: .* pass a reference", output)
     assert peak < 2 * len(contents)
+
+
+def test_only_a_cell_for_a_string_keeps_its_quotation_marks(submit: Submit, queue: JobQueue) -> None:
+    @task(name="csv_quote")
+    def quote(text: str, optional: str | None, choice: Literal["a"], anything: Any) -> None: ...
+
+    assert submit("text,optional,choice,anything\n" + ",".join(['"""a"""'] * 4), "csv_quote")[0] == 0
+    assert arguments(queue) == [{"text": '"a"', "optional": '"a"', "choice": "a", "anything": "a"}]
+
+
+def test_boolean_default_converts_only_true_and_false(submit: Submit, queue: JobQueue) -> None:
+    task(name="csv_renew")(lambda charge=False: None)
+    assert submit("charge\nFalse\ntRue\nno\n0\n1.10", "csv_renew")[0] == 0
+    assert repr([each["charge"] for each in arguments(queue)]) == "[False, True, 'no', 0, '1.10']"

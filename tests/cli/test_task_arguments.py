@@ -3,6 +3,7 @@
 import enum
 import os
 import shlex
+import sys
 from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Annotated, Any, Literal, NewType
@@ -90,6 +91,48 @@ def test_parameter_type_is_inferred_from_default() -> None:
 
     assert parse_task_arguments(["9.90", "9.90"], pay) == [9.9, "9.90"]
     assert parse_task_arguments(["all"], pay) == ["all"]
+
+
+def test_boolean_is_read_in_any_case_only_for_a_boolean_parameter() -> None:
+    assert parse_task_arguments(["False", "TRUE"], lambda charge=False, send=True: None) == [False, True]
+    assert parse_task_arguments(["False"], function_taking(bool)) == [False]
+    assert parse_task_arguments(["False", "no"], lambda name, charge=False: None) == ["False", "no"]
+
+
+def test_unresolved_annotation_does_not_disable_the_others() -> None:
+    function = function_taking("str")
+    function.__annotations__["return"] = "NowhereDefined"
+    assert parse_task_arguments(["10115"], function) == ["10115"]
+
+
+@pytest.mark.skipif(sys.version_info < (3, 12), reason="the type statement needs Python 3.12")
+@pytest.mark.parametrize(
+    ("annotation", "value"),
+    [("Count", 5), ("Count | None", 5), ("Maybe[Count]", 5), ("Maybe[str]", "5"), ("Tree", 5), ("Unresolved", "5")],
+)
+def test_alias_is_converted_like_its_value(annotation: str, value: object) -> None:
+    source = f"""
+type Count = int
+type Maybe[T] = T | None
+type Tree = int | list[Tree]
+type Unresolved = NowhereDefined
+def function(value: {annotation}): ...
+"""
+    names: dict[str, Any] = {}
+    exec(source, names)
+    assert parse_task_arguments(["5"], names["function"]) == [value]
+
+
+def test_text_after_a_label_in_brackets_is_not_json() -> None:
+    assert parse_task_arguments(["[URGENT] call"], None) == ["[URGENT] call"]
+    with pytest.raises(BadArgument, match="invalid JSON"):
+        parse_task_arguments(["[URGENT] call"], function_taking(list))
+
+
+@pytest.mark.parametrize("text", ["[1,2", "[a]", "[a, b]", "['a']", "{a: 1}", "[1] 2"])
+def test_broken_json_is_rejected_with_a_remedy(text: str) -> None:
+    with pytest.raises(BadArgument, match="annotate the parameter as str"):
+        parse_task_arguments([text], None)
 
 
 def test_parameter_with_none_default_accepts_null() -> None:

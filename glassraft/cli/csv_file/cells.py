@@ -1,8 +1,10 @@
 """Conversion of one cell to a task's argument or a job option.
 
 An argument is converted as on the command line, after the spreadsheet's formatting of numbers and booleans is undone.
+A cell for a `str` keeps its quotation marks, because CSV has its own quoting.
 """
 
+import enum
 import inspect
 import re
 import typing
@@ -11,7 +13,7 @@ from decimal import Decimal
 from typing import Any, Final, NamedTuple
 
 from glassraft.cli.csv_file.numbers import normalise_number, read_number
-from glassraft.cli.task_arguments import parameter_json_types, parse_argument
+from glassraft.cli.task_arguments import expects_boolean, parameter_json_types, parse_argument
 from glassraft.errors import BadArgument
 from glassraft.jobqueue.commands.job_options import JOB_OPTIONS_BY_NAME
 from glassraft.util.text_file_decoding import parse_json
@@ -71,6 +73,8 @@ class ArgumentCell:
         self.parameter = parameter
         self.name = parameter.name
         self._types = parameter_json_types(parameter)
+        self._is_free_text = self._types - {type(None)} == {str} and not _has_choices(parameter.annotation)
+        self._prefers_text = str in self._types and not expects_boolean(parameter)
         self._accepts_fraction = float in self._types or _mentions(parameter.annotation, Decimal)
         self.is_numeric = str not in self._types and (self._accepts_fraction or int in self._types)
         # A task that is not typed receives the text, and may rely on its format.
@@ -79,7 +83,9 @@ class ArgumentCell:
 
     def parse(self, text: str, numbers: NumberFormat) -> Any:
         """Return the argument's value, or raise `BadArgument`."""
-        if bool in self._types and _is_boolean(text, is_text_allowed=str in self._types):
+        if self._is_free_text and '"' in text:
+            return text
+        if bool in self._types and _is_boolean(text, is_text_allowed=self._prefers_text):
             return text.strip().lower() == "true"
         if self.is_numeric:
             text = numbers.normalise(text, is_integer=not self._accepts_fraction)
@@ -120,6 +126,11 @@ class ArgumentCell:
 def _is_boolean(text: str, *, is_text_allowed: bool) -> bool:
     """Return True for a boolean. A spreadsheet turns `true` into `TRUE`, but "True" may be meant as text."""
     return text in ("TRUE", "FALSE") or (not is_text_allowed and text.strip().lower() in ("true", "false"))
+
+
+def _has_choices(annotation: Any) -> bool:
+    is_choice = typing.get_origin(annotation) is typing.Literal or isinstance(annotation, enum.EnumType)
+    return is_choice or any(map(_has_choices, typing.get_args(annotation)))
 
 
 def _mentions(annotation: Any, *types: type) -> bool:

@@ -2,7 +2,7 @@
 
 import inspect
 import sys
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from functools import cache
 from typing import Any, Final
 
@@ -15,8 +15,7 @@ from glassraft.cli.job_file import prefix_errors_with_line
 from glassraft.cli.task_call_parsing import check_task_call
 from glassraft.errors import BadArgument
 from glassraft.jobqueue.validators import normalise_name
-from glassraft.tasks.annotations import AnnotationScope
-from glassraft.tasks.callables import get_signature
+from glassraft.tasks.annotations import evaluate_parameters
 from glassraft.tasks.registry import TASKS
 from glassraft.util.console import escape_to_single_line, quote_command
 
@@ -140,7 +139,7 @@ class _CsvJobReader:
         """Return the parameters that a column can fill. An unknown task is treated as if it took `**kwargs`."""
         if not self._is_checked or task not in TASKS:
             return {"**": Parameter("kwargs", Parameter.VAR_KEYWORD)}
-        parameters = _evaluate_parameters(TASKS[task].function)
+        parameters = evaluate_parameters(TASKS[task].function)
         return {
             "**" if each.kind is Parameter.VAR_KEYWORD else each.name: each
             for each in parameters
@@ -188,17 +187,6 @@ class _CsvJobReader:
             f"{_format_renaming(column, OPTION_PREFIX + option)}"
         )
         print(escape_to_single_line(message), file=sys.stderr)
-
-
-def _evaluate_parameters(function: Callable[..., Any]) -> Iterator[Parameter]:
-    """Yield a function's parameters, evaluating each annotation separately so that one failure affects no other."""
-    scope = AnnotationScope(function)
-    for parameter in get_signature(function).parameters.values():
-        try:
-            annotation = scope.evaluate(parameter.annotation)
-        except Exception:  # The annotation may use a name that is imported only for type checking.
-            annotation = parameter.annotation
-        yield parameter.replace(annotation=annotation)
 
 
 def _format_renaming(column: Column, name: str) -> str:
