@@ -16,7 +16,7 @@ def format_exact_duration(seconds: float) -> str:
     for unit, unit_s in (("d", 86_400), ("h", 3_600), ("min", 60)):
         if seconds >= unit_s and seconds % unit_s == 0:
             return f"{seconds / unit_s:.0f} {unit}"
-    return f"{seconds:g} s"
+    return f"{seconds:.15g} s"
 
 
 def format_percentage(fraction: float) -> str:

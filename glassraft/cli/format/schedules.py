@@ -5,6 +5,7 @@ from typing import Any
 
 from glassraft.api_types import ScheduleDetails, ScheduleRun, ScheduleSummary
 from glassraft.cli.format import jobs
+from glassraft.jobqueue.figures import format_exact_duration
 from glassraft.jobqueue.wording import describe_skipped_runs, reword_stored_message
 
 
@@ -43,7 +44,7 @@ def format_schedule_details(details: ScheduleDetails) -> str:
     ]
     job_options: Mapping[str, Any] = details["job"]
     for key, value in sorted(job_options.items()):
-        text = f"{value / 1_000:g} s" if key.endswith("_ms") else jobs.format_as_text_or_json(value)
+        text = format_exact_duration(value / 1_000) if key.endswith("_ms") else jobs.format_as_text_or_json(value)
         lines.append(jobs.format_labelled_line(key.removesuffix("_ms"), text))
     lines.append("history")
     rows = [
@@ -64,7 +65,7 @@ def format_recurrence(schedule: Mapping[str, Any]) -> str:
     """Format a schedule's cron expression or interval."""
     if "cron" in schedule:
         return f"{schedule['cron']} ({schedule['zone']})"
-    return f"every {schedule['every_ms'] / 1_000:g} s"
+    return f"every {format_exact_duration(schedule['every_ms'] / 1_000)}"
 
 
 def format_saved_confirmation(response: Mapping[str, Any]) -> str:
