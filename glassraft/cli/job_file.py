@@ -4,26 +4,29 @@ Each line is a job in the format of `JobQueue.submit_many` or of `export --full`
 rows of a CSV file to the former.
 """
 
-import json
 import re
-import time
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from typing import Any, Final, NamedTuple
 
 from glassraft.cli.csv_file.dates import normalise_date
+from glassraft.cli.exported_jobs import (
+    is_exported,
+    make_submittable,
+    sort_exported_jobs,
+    warn_about_uncopied_dependencies,
+)
+from glassraft.cli.job_file_defaults import JobFileDefaults
 from glassraft.cli.task_call_parsing import check_task_call
 from glassraft.errors import BadArgument
 from glassraft.jobqueue.canonical_json import encode_in_order
 from glassraft.jobqueue.commands.commands import check_submit_jobs_command
-from glassraft.jobqueue.commands.job_options import JOB_OPTION_VALIDATORS, check_job, job_option_names
-from glassraft.jobqueue.states import WAITING
+from glassraft.jobqueue.commands.job_options import check_job, job_option_names
 from glassraft.jobqueue.time_parsing import check_timestamp_not_too_old
 from glassraft.jobqueue.validators import LOOSEST_COMMAND_SIZE_LIMITS, SizeLimits, normalise_name
-from glassraft.tasks.job_specs import job_to_wire, merge_options, normalise_job_spec
+from glassraft.tasks.job_specs import job_to_wire, normalise_job_spec
 from glassraft.util import text_file_decoding
 
-_BACKOFF_FIELDS: Final = ("base_ms", "factor", "cap_ms", "delays")
 _STRING_JOB_FIELDS: Final = job_option_names("name")
 _TIMESTAMP_JOB_FIELDS: Final = job_option_names("timestamp")
 _OVERSIZED_VALUE_RE: Final = re.compile(rb'"[^"]{%d}' % (4 * LOOSEST_COMMAND_SIZE_LIMITS.max_command_bytes))
@@ -69,8 +72,10 @@ def parse_jobs(
     text: str, name: str, defaults: Mapping[str, Any], skip: int = 0, *, is_checked: bool = True
 ) -> list[JobLine]:
     """Parse and validate the jobs in a JSON text. The other parameters are those of `validate_jobs`."""
-    entries = _sort_exported_jobs_oldest_first(text_file_decoding.iter_json_values(text, name))
-    return validate_jobs(entries, name, defaults, skip, is_checked=is_checked)
+    entries = sort_exported_jobs(list(text_file_decoding.iter_json_values(text, name)))
+    lines = validate_jobs(entries, name, defaults, skip, is_checked=is_checked)
+    warn_about_uncopied_dependencies(entries[skip:])
+    return lines
 
 
 def validate_jobs(
@@ -83,9 +88,10 @@ def validate_jobs(
     exclude the first `skip` jobs.
     """
     lines: list[JobLine] = []
+    flags = JobFileDefaults(defaults)
     for number, value in entries:
         with prefix_errors_with_line(name, number):
-            job = job_to_wire(_parse_job(value, defaults))
+            job = job_to_wire(_parse_job(_drop_null_options(value), flags))
             after = job.pop("after", None)
             if isinstance(after, list):
                 _validate_dependency_indexes(after, len(lines), skip)
@@ -98,20 +104,22 @@ def validate_jobs(
             if is_checked:
                 check_task_call(job["task"], job.get("args") or (), job.get("kwargs") or {})
         lines.append(JobLine(number, job))
+    if lines:
+        flags.warn_about_unused_flags()
     return lines
 
 
-def _sort_exported_jobs_oldest_first(entries: Iterable[tuple[int, Any]]) -> Iterable[tuple[int, Any]]:
-    """Sort exported jobs oldest first, and turn dependency IDs into file positions. Return other input unchanged."""
-    values = list(entries)
-    if not all(isinstance(value, Mapping) and {"id", "submitted_ms"} <= value.keys() for _, value in values):
-        return values
-    values.sort(key=lambda each: str(each[1]["id"]))
-    position = {value["id"]: at for at, (_, value) in enumerate(values)}
-    return [
-        (number, {**value, "after": [position.get(id, id) for id in value.get("after", ())]})
-        for number, value in values
-    ]
+def _drop_null_options(job: Any) -> Any:
+    """Return a job without the options that are null, which count as omitted. Nulls in its arguments are kept."""
+    if not isinstance(job, dict):
+        return job
+    options = {name: value for name, value in job.items() if value is not None}
+    for name in ("on_dead", "backoff"):
+        if options.get(name):
+            options[name] = _drop_null_options(options[name])
+            if not options[name]:
+                del options[name]
+    return options
 
 
 def _is_dependency_given_by_index(value: Any) -> bool:
@@ -128,19 +136,19 @@ def _validate_dependency_indexes(after: Sequence[Any], own_position: int, skip: 
             raise BadArgument(f"after: the job at position {each} is skipped by --skip; refer to it by its ID")
 
 
-def _parse_job(value: Any, defaults: Mapping[str, Any]) -> Mapping[str, Any]:
+def _parse_job(value: Any, flags: JobFileDefaults) -> Mapping[str, Any]:
     """Convert a line's JSON value to the format of `JobQueue.submit_many`."""
     if not isinstance(value, Mapping) or "task" not in value:
         raise BadArgument('a job must be an object such as {"task": "primes", "args": [1, 100], "queue": "q"}')
-    if "submitted_ms" in value:
-        return _make_exported_job_submittable(value)
+    if is_exported(value):
+        return flags.apply(make_submittable(value))
     job = {name: _normalise_field(name, each) for name, each in value.items()}
     if isinstance(job.get("tags"), list):
         job["tags"] = [normalise_name(tag) if isinstance(tag, str) else tag for tag in job["tags"]]
     for timestamp in (job.get("at"), job.get("deadline")):
         if isinstance(timestamp, int | float) and timestamp > 0:
             check_timestamp_not_too_old(timestamp)
-    return normalise_job_spec(merge_options(defaults, job))
+    return normalise_job_spec(flags.apply(job))
 
 
 def _normalise_field(name: str, value: Any) -> Any:
@@ -152,21 +160,10 @@ def _normalise_field(name: str, value: Any) -> Any:
         return normalise_name(value)
     if name in _TIMESTAMP_JOB_FIELDS and isinstance(value, str):
         return normalise_date(value)
+    if name == "after" and isinstance(value, list):
+        return [_normalise_number(each) for each in value]
+    return _normalise_number(value)
+
+
+def _normalise_number(value: Any) -> Any:
     return int(value) if isinstance(value, float) and value.is_integer() else value
-
-
-def _make_exported_job_submittable(exported: Mapping[str, Any]) -> Mapping[str, Any]:
-    """Make an exported job submittable again, by dropping its batch, its past times and finished dependencies."""
-    if "args" not in exported:
-        raise BadArgument("this job was exported without its arguments; use export --full")
-    is_waiting = exported.get("state") == WAITING
-    obsolete = ["batch", "at_ms" if is_waiting else "delay_ms", *(() if is_waiting else ("after", "on_dependency"))]
-    obsolete += [name for name in ("at_ms", "deadline_ms") if exported.get(name, 0) < time.time() * 1_000]
-    job = {name: value for name, value in exported.items() if name in JOB_OPTION_VALIDATORS and name not in obsolete}
-    backoff = {part: exported[f"backoff_{part}"] for part in _BACKOFF_FIELDS if f"backoff_{part}" in exported}
-    if "delays" in backoff:
-        backoff = {"delays_ms": json.loads(backoff["delays"])}
-    if "on_dead" in job:
-        call_arguments = {part: json.loads(text) for part, text in job["on_dead"].items() if part in ("args", "kwargs")}
-        job["on_dead"] = job["on_dead"] | call_arguments
-    return job | ({"backoff": backoff} if backoff else {})

@@ -30,14 +30,20 @@ def add_job_flags(parser: argparse.ArgumentParser, names: Sequence[str], *, show
     for name in names:
         option = JOB_OPTIONS_BY_NAME[name]
         settings = _ARGPARSE_SETTINGS_BY_KIND.get(option.kind) or {"choices": option.choices}
-        flag, text = f"--{name.replace('_', '-')}", option.help
+        text = option.help
         if option.kind == "integer":
             text += "; from {} to {}".format(*option.range)
-        if option.kind == "list":  # The flag is given once per item, as in --tag a --tag b.
-            flag, text = flag.removesuffix("s"), f"{text} (repeatable)"
+        if option.kind == "list":
+            text += " (repeatable)"
         if option.default and show_defaults:
             text += f" (default: {option.default})"
-        groups.get(name, parser).add_argument(flag, dest=name, help=text, **settings)
+        groups.get(name, parser).add_argument(format_job_flag(name), dest=name, help=text, **settings)
+
+
+def format_job_flag(name: str) -> str:
+    """Return the flag for a job option. That of a list is singular, because it is given once per item."""
+    flag = f"--{name.replace('_', '-')}"
+    return flag.removesuffix("s") if JOB_OPTIONS_BY_NAME[name].kind == "list" else flag
 
 
 def specified_job_options(options: argparse.Namespace, names: Sequence[str]) -> dict[str, Any]:

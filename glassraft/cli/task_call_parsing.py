@@ -36,7 +36,7 @@ def add_task_call_arguments(parser: argparse.ArgumentParser, nargs: str | None =
 
 def parse_task_call(options: argparse.Namespace) -> tuple[list[Any], dict[str, Any]]:
     """Return the task's positional and keyword arguments, validated unless --unchecked is given."""
-    kwargs = _parse_kwargs(options.kwargs)
+    kwargs = parse_kwargs(options.kwargs)
     load_tasks(options)
     options.task = resolve_task_name(options.task)
     task = None if options.unchecked else TASKS.get(options.task)
@@ -51,7 +51,7 @@ def resolve_task_name(name: str) -> str:
     return name if name in TASKS else normalise_name(name)
 
 
-def _parse_kwargs(text: str | None) -> dict[str, Any]:
+def parse_kwargs(text: str | None) -> dict[str, Any]:
     if text is None:
         return {}
     value = text_file_decoding.parse_json(text, "--kwargs")

@@ -317,6 +317,11 @@ def test_integral_float_and_null_options_are_accepted() -> None:
     assert (line.job["priority"], line.job["args"]) == (5, [1.0])
 
 
+def test_position_that_is_written_as_a_float_is_accepted() -> None:
+    _, line = parse_jobs('{"task": "nap"}\n{"task": "nap", "after": [0.0]}', "f", {})
+    assert repr(line.job["after"]) == "[0]"
+
+
 def test_export_without_arguments_cannot_be_submitted(
     transport: FaultyTransport, capsys: pytest.CaptureFixture[str]
 ) -> None:

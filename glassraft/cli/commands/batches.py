@@ -1,12 +1,15 @@
 """The `batches` command, which lists, shows, opens and closes batches (named sets of jobs)."""
 
 import argparse
+from typing import Final
 
 from glassraft.cli import options as args
 from glassraft.cli.format import batches
 from glassraft.cli.format.jobs import format_obstacles
-from glassraft.cli.format.output import print_as_json_or_text
+from glassraft.cli.format.output import print_as_json_or_text, print_warning
 from glassraft.cli.options import CommandRegistry
+
+_MAX_LISTED_BATCHES: Final = 50
 
 
 def add_commands(commands: CommandRegistry) -> None:
@@ -31,10 +34,13 @@ def add_commands(commands: CommandRegistry) -> None:
 
 def _list_job_batches_command(options: argparse.Namespace) -> None:
     with args.open_queue(options) as queue:
-        listed = queue.list_batches(stale=args.allows_stale_reads(options))["batches"][:50]
+        newest = queue.list_batches(stale=args.allows_stale_reads(options))["batches"]
+        listed = newest[:_MAX_LISTED_BATCHES]
         is_plain = options.json or all(batch["is_finished"] for batch in listed)
         obstacles = "" if is_plain else format_obstacles(queue.stats(stale=args.allows_stale_reads(options)))
     print_as_json_or_text(options, listed, lambda _: batches.format_batch_list(listed) + obstacles)
+    if len(newest) > len(listed):
+        print_warning(f"only the newest {len(listed)} batches are listed; use `batches show NAME` for an older one")
 
 
 def _show_job_batch_command(options: argparse.Namespace) -> None:

@@ -68,19 +68,37 @@ def add_filter_options(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--after", metavar="ID", help="continue the listing after this job")
 
 
-def add_filter_flags(parser: argparse._ArgumentGroup) -> None:
+class _FilterAction(argparse.Action):
+    """An argparse action that stores a filter, and reports a second value, which would replace the first."""
+
+    def __init__(self, *, changes_jobs: bool, **settings: Any) -> None:
+        super().__init__(**settings)
+        self._changes_jobs = changes_jobs
+
+    def __call__(
+        self, parser: argparse.ArgumentParser, namespace: argparse.Namespace, value: Any, flag: str | None = None
+    ) -> None:
+        if getattr(namespace, self.dest) not in (None, value):
+            if self._changes_jobs:
+                parser.error(f"{flag} is repeated, but a filter can have only one value: choose one")
+            output.print_warning(f"only the last {flag} applies, because a filter can have only one value")
+        setattr(namespace, self.dest, value)
+
+
+def add_filter_flags(parser: argparse._ArgumentGroup, *, changes_jobs: bool = False) -> None:
     """Add the flags with which `list`, `export`, `cancel`, `retry` and `purge` select jobs."""
+    add_filter = partial(parser.add_argument, action=_FilterAction, changes_jobs=changes_jobs)
     for name, description in FILTER_DESCRIPTIONS.items():
         choices, metavar = STATES if name == "state" else None, "TEXT" if name in TEXT_FILTERS else None
-        parser.add_argument(f"--{name}", choices=choices, metavar=metavar, help=f"only jobs {description}")
-    parser.add_argument(
+        add_filter(f"--{name}", choices=choices, metavar=metavar, help=f"only jobs {description}")
+    add_filter(
         "--newer-than",
         "--newer",
         type=parse_duration,
         metavar="S",
         help="only jobs submitted within this duration, such as 90, 10m, 2h or 7d",
     )
-    parser.add_argument(
+    add_filter(
         "--older-than", "--older", type=parse_duration, metavar="S", help="only jobs submitted more than this long ago"
     )
 
@@ -127,7 +145,7 @@ def _iter_jobs_showing_progress(pages: Iterator[Mapping[str, Any]]) -> Iterator[
             print(f"searching: about {page['done'] // 10}% done\r", end="", file=sys.stderr, flush=True)
 
 
-def _fetch_page_of_job_details(queue: JobQueue, *, stale: bool, **filters: Any) -> FullJobPage:
+def _fetch_page_of_job_details(queue: JobQueue, /, *, stale: bool, **filters: Any) -> FullJobPage:
     try:
         page: FullJobPage = queue.list(stale=stale, full=True, **filters)
     except Fault as fault:

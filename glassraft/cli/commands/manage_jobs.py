@@ -14,7 +14,7 @@ from glassraft.cli import exit_codes
 from glassraft.cli import options as args
 from glassraft.cli.commands.inspect_jobs import add_filter_flags, read_filter_flags
 from glassraft.cli.format import batches, jobs
-from glassraft.cli.format.output import print_as_json_or_text
+from glassraft.cli.format.output import print_as_json_or_text, print_warning
 from glassraft.cli.job_flags import add_job_flags, specified_job_options
 from glassraft.cli.job_lookup import require_job_ids
 from glassraft.cli.options import CommandRegistry
@@ -113,7 +113,7 @@ def add_job_selection_arguments(parser: argparse.ArgumentParser) -> None:
     """Add the arguments that select jobs, either by ID or by filter."""
     parser.add_argument("ids", nargs="*", metavar="ID", help="IDs of the jobs")
     filters = parser.add_argument_group("filters that select jobs, instead of IDs")
-    add_filter_flags(filters)
+    add_filter_flags(filters, changes_jobs=True)
     filters.add_argument("--detach", action="store_true", help="print the operation's ID and exit without waiting")
 
 
@@ -125,6 +125,8 @@ def parse_job_filter(options: argparse.Namespace) -> dict[str, Any]:
     filters = read_filter_flags(options)
     if bool(options.ids) == bool(filters):
         raise BadArgument("specify either job IDs or a filter such as --state or --queue")
+    if options.ids and options.detach:
+        print_warning("--detach has no effect with job IDs, because only a filter starts a bulk operation")
     return filters
 
 

@@ -9,7 +9,7 @@ from glassraft.cli import options as args
 from glassraft.cli.commands.inspect_jobs import wait_and_print_result
 from glassraft.cli.commands.submit_file import submit_from_file
 from glassraft.cli.csv_file.settings import add_csv_options
-from glassraft.cli.format.output import print_as_json_or_text
+from glassraft.cli.format.output import print_as_json_or_text, print_warning
 from glassraft.cli.job_flags import add_job_flags, specified_job_options
 from glassraft.cli.options import CommandRegistry
 from glassraft.cli.task_call_parsing import add_task_call_arguments, parse_task_call, warn_about_unknown_tasks
@@ -46,6 +46,7 @@ def add_commands(commands: CommandRegistry) -> None:
 def _submit_command(options: argparse.Namespace) -> int:
     if (options.task is None and options.source is None) or (options.args and options.source is not None):
         raise BadArgument("submit needs either a task with its arguments or --from FILE.jsonl")
+    _warn_about_flags_without_effect(options)
     if options.source is not None:
         return submit_from_file(options, specified_job_options(options, JOB_OPTIONS))
     arguments, kwargs = parse_task_call(options)
@@ -63,6 +64,15 @@ def _submit_command(options: argparse.Namespace) -> int:
         if not options.json and job.how == "new":
             print(f"submitted {job}", file=sys.stderr)
         return wait_and_print_result(queue, job, options)
+
+
+def _warn_about_flags_without_effect(options: argparse.Namespace) -> None:
+    if options.within is not None and not options.wait:
+        print_warning("--within has no effect without --wait; to give the job a deadline, use --start-within")
+    if options.source is None:
+        file_options = ["skip", *(name for name in vars(options) if name.startswith("csv_"))]
+        for name in args.specified_options(options, file_options):
+            print_warning(f"--{name.replace('_', '-')} has no effect without --from")
 
 
 def _describe_unique_key_conflict(queue: JobQueue, job: Job[Any]) -> str:

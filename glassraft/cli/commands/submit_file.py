@@ -25,7 +25,7 @@ from glassraft.cli.format import jobs
 from glassraft.cli.format.output import print_as_json_or_text
 from glassraft.cli.job_file import JobLine, parse_jobs, reject_oversized_values, validate_jobs
 from glassraft.cli.submit_resume_journal import JOURNAL_SUFFIX, SubmitJournal
-from glassraft.cli.task_call_parsing import resolve_task_name, warn_about_unknown_tasks
+from glassraft.cli.task_call_parsing import parse_kwargs, resolve_task_name, warn_about_unknown_tasks
 from glassraft.cli.task_modules import load_tasks
 from glassraft.client.client import JobQueue
 from glassraft.errors import BadArgument
@@ -84,11 +84,13 @@ def _read_jobs(options: argparse.Namespace, defaults: Mapping[str, Any]) -> tupl
     if settings == CsvSettings() and _is_json(name, data):
         if options.task is not None:
             raise BadArgument(f"{name} is JSON, in which each job names its task; give either a task or --from")
+        if kwargs := parse_kwargs(options.kwargs):
+            defaults = {**defaults, "kwargs": kwargs}
         reject_oversized_values(data, name)
         text = text_file_decoding.read_text(io.BytesIO(data), name)
         return name, text, parse_jobs(text, name, defaults, skip, is_checked=is_checked)
     if options.kwargs is not None:
-        raise BadArgument(f"--kwargs does not apply to a file; add a column for each argument to {name}")
+        raise BadArgument(f"--kwargs does not apply to a CSV file; add a column for each argument to {name}")
     reject_oversized_rows(data, name)
     text = decode_csv(data, name, settings.encoding)
     entries = read_csv_jobs(

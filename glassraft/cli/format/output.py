@@ -25,6 +25,10 @@ def print_as_json_or_text(options: argparse.Namespace, value: T, as_text: Callab
         print_text(as_text(value))
 
 
+def print_warning(message: str) -> None:
+    print(f"warning: {message}", file=sys.stderr)
+
+
 def terminal_width() -> int | None:
     """Return the terminal's width in columns, or None if standard output is not a terminal."""
     return shutil.get_terminal_size().columns if is_terminal() else None
