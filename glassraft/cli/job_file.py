@@ -21,7 +21,7 @@ from glassraft.cli.task_call_parsing import check_task_call
 from glassraft.errors import BadArgument
 from glassraft.jobqueue.canonical_json import encode_in_order
 from glassraft.jobqueue.commands.commands import check_submit_jobs_command
-from glassraft.jobqueue.commands.job_options import check_job, job_option_names
+from glassraft.jobqueue.commands.job_options import MAX_DEPENDENCIES_PER_JOB, check_job, job_option_names
 from glassraft.jobqueue.time_parsing import check_timestamp_not_too_old
 from glassraft.jobqueue.validators import LOOSEST_COMMAND_SIZE_LIMITS, SizeLimits, normalise_name
 from glassraft.tasks.job_specs import job_to_wire, normalise_job_spec
@@ -127,6 +127,8 @@ def _is_dependency_given_by_index(value: Any) -> bool:
 
 
 def _validate_dependency_indexes(after: Sequence[Any], own_position: int, skip: int) -> None:
+    if len(after) > MAX_DEPENDENCIES_PER_JOB and own_position >= skip:
+        raise BadArgument(f"after can list up to {MAX_DEPENDENCIES_PER_JOB:,} jobs: depend on a batch instead")
     for each in filter(_is_dependency_given_by_index, after):
         if not 0 <= each < own_position:
             raise BadArgument(

@@ -341,6 +341,7 @@ def test_export_without_arguments_cannot_be_submitted(
         ('{"task": "nap", "tags": ["a\\n"], "queue": 5}', "queue must be a string"),
         ('{"task": "nap", "at": 20261218}', "years ago: write a date"),
         ('{"task": "nap", "after": [1]}', "1 is not the position of an earlier job"),
+        pytest.param(json.dumps({"task": "nap", "after": [0] * 1_001}), "up to 1,000 jobs", id="1001 positions"),
         ('{"task": "nap", "after": "c16j00"}', "after must be a list of up to 1000 IDs"),
         ('{"task": "nap", "key": ""}', "key must be 1 to 200 characters"),
     ],
