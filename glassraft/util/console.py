@@ -123,11 +123,17 @@ def enable_line_buffering() -> None:
         cast(io.TextIOWrapper, sys.stdout).reconfigure(line_buffering=True)
 
 
-def with_console_error_handling(main: Callable[_P, int]) -> Callable[_P, int]:
-    """Decorate a command's main function to handle unencodable output, closed pipes and Ctrl-C.
+def set_output_encoding(output: io.TextIOWrapper) -> None:
+    """Make a standard stream accept any text.
 
     Files and pipes get UTF-8, because the default on Windows is a code page that would lose characters. A terminal
     keeps its encoding, and characters that it lacks are escaped.
+    """
+    output.reconfigure(encoding=output.encoding if output.isatty() else "utf-8", errors="backslashreplace")
+
+
+def with_console_error_handling(main: Callable[_P, int]) -> Callable[_P, int]:
+    """Decorate a command's main function to handle unencodable output, closed pipes and Ctrl-C.
 
     A closed pipe exits quietly with status 0. Ctrl-C prints "interrupted", unless startup_guard.py already handles it.
     """
@@ -137,7 +143,7 @@ def with_console_error_handling(main: Callable[_P, int]) -> Callable[_P, int]:
         ensure_standard_streams()
         for output in (sys.stdout, sys.stderr):
             if isinstance(output, io.TextIOWrapper):
-                output.reconfigure(encoding=output.encoding if output.isatty() else "utf-8", errors="backslashreplace")
+                set_output_encoding(output)
         try:
             return main(*args, **kwargs)
         except OSError as error:

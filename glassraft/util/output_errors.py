@@ -7,7 +7,7 @@ from contextlib import suppress
 from functools import cache
 from typing import Any
 
-from glassraft.util.console import enable_line_buffering
+from glassraft.util.console import enable_line_buffering, set_output_encoding
 
 
 @cache
@@ -22,9 +22,8 @@ def ignore_output_errors() -> None:
             continue
         if not stream.isatty():
             _ignore_errors_of(stream.buffer)
-        if stream.errors == "strict":
-            with suppress(OSError):  # This flushes, and the terminal may be gone.
-                stream.reconfigure(errors="backslashreplace")
+        with suppress(OSError):  # This flushes, and the terminal may be gone.
+            set_output_encoding(stream)
     enable_line_buffering()
 
 

@@ -156,8 +156,9 @@ def test_full_pipe_that_a_subprocess_made_non_blocking_loses_nothing(options: li
     assert process.returncode == 0
 
 
-def test_print_escapes_what_the_output_cannot_encode() -> None:
-    program = r"from glassraft.util.output_errors import *; ignore_output_errors(); print('\xe9\u65e5')"
-    environment = os.environ | {"PYTHONIOENCODING": "latin-1"}
+@pytest.mark.parametrize("encoding", ["latin-1", "cp1252:surrogateescape"])
+def test_pipe_gets_utf_8_and_unencodable_text_is_escaped(encoding: str) -> None:
+    program = r"from glassraft.util.output_errors import *; ignore_output_errors(); print('\xe9\u65e5\ud800')"
+    environment = os.environ | {"PYTHONIOENCODING": encoding}
     output = subprocess.check_output([sys.executable, "-c", program], cwd=ROOT, env=environment, timeout=60)
-    assert output.strip() == b"\xe9\\u65e5"
+    assert output.strip() == "\xe9\u65e5\\ud800".encode()
