@@ -13,6 +13,7 @@ queue, including a cluster.
 """
 
 import asyncio
+import threading
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from typing import Any
@@ -106,12 +107,18 @@ async def drain_async(
     """
     loop = asyncio.get_running_loop()
     sync_queue = queue.sync if isinstance(queue, AsyncJobQueue) else queue
+    abandoned = threading.Event()
 
     def drain_in_loop() -> Sequence[Job[Any]]:
         with restart_process_in_loop(loop):
-            return drain(sync_queue, raise_errors=raise_errors)
+            target = sync_queue or default_queue()
+            ran = run_ready(target, raise_errors=raise_errors, should_stop=abandoned.is_set)
+            return [target.job(job) for job in ran]
 
-    jobs: Sequence[Job[Any]] = await run_inline_jobs_in_thread(drain_in_loop)
+    try:
+        jobs: Sequence[Job[Any]] = await run_inline_jobs_in_thread(drain_in_loop)
+    finally:
+        abandoned.set()  # A cancellation, as by Ctrl-C, does not reach the thread.
     return jobs
 
 

@@ -4,6 +4,7 @@ Each job is claimed, run and reported as a worker would do it, so states, histor
 dependencies behave normally. Unlike in a worker, a running job cannot time out or be stopped.
 """
 
+import threading
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final
@@ -23,6 +24,7 @@ from glassraft.tasks.attempt_outcome import AttemptOutcome
 from glassraft.tasks.current_job_context import NullWorkerChannel, WorkerChannel
 from glassraft.tasks.job_handle import Progress
 from glassraft.tasks.job_specs import JobSpec
+from glassraft.tasks.outcomes import Cancel, Snooze
 
 if TYPE_CHECKING:
     from glassraft.embedded.transport import EmbeddedTransport
@@ -32,16 +34,21 @@ JOB_LEASE_S: Final = HOUR_MS / SECOND_MS
 """Seconds of the lease on a job that runs in the calling thread: the maximum, because nothing renews it."""
 
 
-def run_ready(queue: JobQueue, *, raise_errors: bool = False, retry: bool = True) -> Sequence[str]:
+def run_ready(
+    queue: JobQueue, *, raise_errors: bool = False, retry: bool = True, should_stop: Callable[[], bool] = lambda: False
+) -> Sequence[str]:
     """Run jobs from all queues in the calling thread until none is ready, and return their IDs.
 
     With `raise_errors`, raise the first failure after recording it. Without `retry`, a failed job is dead at once.
+    `should_stop` is checked after each job.
     """
     ran = []
     for job, error in _run_attempts(queue, raise_errors=raise_errors, retry=retry):
         if raise_errors and error is not None:
             raise error
         ran.append(job)
+        if should_stop():
+            break
     return ran
 
 
@@ -54,14 +61,17 @@ def _run_attempts(queue: JobQueue, *, raise_errors: bool, retry: bool) -> Iterat
 
 
 def _run_attempt(queue: JobQueue, job: ClaimedJob, channel: WorkerChannel, retry: bool) -> BaseException | None:
-    """Run a claimed job and report its outcome. Return the exception if the attempt failed."""
+    """Run a claimed job and report its outcome. Return the exception if the attempt failed, but raise Ctrl-C."""
     errors: list[BaseException] = []
-    keep_error = hooks.JobLifecycleHooks(on_failure=lambda _, error: errors.append(error))
-    outcome = invocation.run_task(job, channel, keep_error, is_inline=True)
+    outcome = invocation.run_task(job, channel, is_inline=True, on_error=errors.append)
     if outcome.ok:
         return report_success(queue, job, parse(outcome.result), outcome.submit, retry)
     failure = report_unsuccessful_attempt(queue, job, outcome._replace(retry=retry and outcome.retry))
-    return errors[0] if errors else failure
+    if not errors or isinstance(errors[0], Snooze | Cancel):
+        return failure
+    if isinstance(errors[0], KeyboardInterrupt) and threading.current_thread() is threading.main_thread():
+        raise errors[0]
+    return errors[0]
 
 
 class _InlineWorkerChannel(NullWorkerChannel):

@@ -56,15 +56,18 @@ def run_task(
     whole_process: bool = False,
     is_inline: bool = False,
     prefers_own_loop: bool = False,
+    on_error: Callable[[BaseException], None] = lambda _: None,
 ) -> AttemptOutcome:
     """Run a claimed job's task in the calling thread. Set `whole_process` if no other job runs in this process.
 
     The job gets a copy of the thread's context variables, so that later jobs do not see its changes. Set
     `is_inline` if the thread is the application's and not a worker's, so that its database connections stay open.
     With `prefers_own_loop`, an async task gets a new event loop, unless an async hook has run in the shared one and
-    may have left something there that the task needs.
+    may have left something there that the task needs. `on_error` receives the exception that ends the attempt.
     """
-    return copy_context().run(_run_task_in_own_context, job, channel, hooks, whole_process, is_inline, prefers_own_loop)
+    return copy_context().run(
+        _run_task_in_own_context, job, channel, hooks, whole_process, is_inline, prefers_own_loop, on_error
+    )
 
 
 def _run_task_in_own_context(
@@ -74,6 +77,7 @@ def _run_task_in_own_context(
     whole_process: bool,
     is_inline: bool,
     prefers_own_loop: bool,
+    on_error: Callable[[BaseException], None],
 ) -> AttemptOutcome:
     if _is_too_late(job):
         return TOO_LATE_OUTCOME
@@ -95,6 +99,7 @@ def _run_task_in_own_context(
                     result = _wait_for(result, is_inline, in_own_loop=prefers_own_loop and not has_async_hooks)
                 return _outcome_from_result(task, context, result)
         except BaseException as error:
+            on_error(error)
             return _outcome_from_error(task, error, failure.has_logged)
         finally:
             # A missing or closed stdout must not change the job's outcome.
