@@ -33,7 +33,7 @@ from glassraft.worker.core.claims import CLAIM_LONG_POLL_S
 from glassraft.worker.core.events import Ended, NotStarted
 from glassraft.worker.core.prefetch_policy import MAX_PREFETCH
 from glassraft.worker.core.settings import LEASE_S, SHUTDOWN_GRACE_PERIOD_S, PoolKind, PoolSettings, WorkerSettings
-from glassraft.worker.core.worker_core import JOB_RELEASE_TIMEOUT_S, WorkerCore
+from glassraft.worker.core.worker_core import JOB_RELEASE_TIMEOUT_S, Phase, WorkerCore
 from glassraft.worker.debugging import ADVICE_FOR_APPLICATIONS, quit_debugged_task
 from glassraft.worker.driver import WorkerDriver
 from glassraft.worker.executors.base import JobProcessSetup, JobRunner
@@ -119,7 +119,7 @@ class Worker:
 
         Args:
             queue: The `JobQueue` or `AsyncJobQueue` to claim jobs from.
-            tasks: The tasks that the worker can run, by name. Defaults to all tasks registered with `@task`.
+            tasks: The tasks to run, by their registered names. Defaults to all tasks registered with `@task`.
             queues: The names of the queues to serve, in order of priority, or a mapping from names to weights,
                 from which a random order is drawn for each claim. Defaults to "default" and the queues that the
                 tasks specify, with equal weights.
@@ -176,6 +176,7 @@ class Worker:
         weighted = dict(queues) if isinstance(queues, Mapping) else self.queues
         self.slots = concurrency or count_available_cpus()
         self._tasks = dict(tasks)
+        _warn_of_substituted_tasks(tasks)
         nodes, cluster = getattr(queue, "nodes", None), getattr(queue, "cluster", None)
         unimportable = find_unimportable_tasks(tasks.values())
         if executor is None:
@@ -297,8 +298,8 @@ class Worker:
                 seconds.
 
         Raises:
-            BadArgument: Jobs run in processes, and the main module calls `run` outside an
-                `if __name__ == "__main__":` block.
+            BadArgument: The worker has already run, or jobs run in processes and the main module calls `run` outside
+                an `if __name__ == "__main__":` block.
             GlassraftError: With `burst`, the cluster is unavailable or job processes keep failing to start.
 
         Example:
@@ -310,6 +311,8 @@ class Worker:
         """
         if self._is_reimported:
             return
+        if self._core.phase is Phase.STOPPED:
+            raise BadArgument(f"worker {self.name} has already run and shut down: create a new Worker for each run")
         self._core.settings.is_burst = burst
         ensure_standard_streams()
         enable_line_buffering()
@@ -399,6 +402,17 @@ def _check_queue(queue: Any) -> WorkerQueueClient:
     if isinstance(queue, str | os.PathLike):
         raise BadArgument(f"Worker needs a JobQueue: use Worker(JobQueue({os.fspath(queue)!r}))")
     raise BadArgument(f"Worker needs a JobQueue as its first argument, as in Worker(JobQueue()), not {queue!r}")
+
+
+def _warn_of_substituted_tasks(tasks: Mapping[str, Task[..., Any]]) -> None:
+    for name, task in tasks.items():
+        registered = registry.TASKS.get(name)
+        if registered is None or registered.function is not task.function:
+            LOGGER.warning(
+                "jobs of %r will not run the function given in Worker(tasks=...), which only selects among the "
+                "registered tasks: to run it, register it under that name with @task(name=...)",
+                name,
+            )
 
 
 def _choose_executor_for_this_process() -> str:
