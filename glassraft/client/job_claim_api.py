@@ -40,6 +40,13 @@ _TakeParams: TypeAlias = tuple[str, str, int, int, int]
 """The parameters of Take that every release accepts: worker, queues, count, lease_ms and wait_ms."""
 
 
+class _LeaseRenewals(list[LeaseRenewal]):
+    """The result of `extend`."""
+
+    is_quiet: bool | None = None
+    """Whether the worker has been asked to stop claiming jobs, or None if the node did not report that."""
+
+
 class WorkerApiMixin:
     """The low-level methods of `JobQueue` that workers use. Most applications use `Worker` instead."""
 
@@ -180,9 +187,10 @@ class WorkerApiMixin:
             the job should stop. Otherwise `why` is the fault name.
         """
         lease_ms, details = duration_to_ms(lease), _encode_worker_details(about)
-        responses: list[LeaseRenewal] = []
+        responses = _LeaseRenewals()
         for chunk in split_by_request_size_limit(encode_in_order(tuple(item)) for item in items):
             response = self._transport.call("Extend", worker, lease_ms, f"[{','.join(chunk)}]", *details)
+            responses.is_quiet = response.get("quiet")
             responses += json.loads(response["jobs"])
         return responses
 

@@ -72,8 +72,8 @@ class WorkerRegistryRpcHandlers:
     def set_worker_paused(self, worker: str, quiet: bool) -> dict[str, Any]:
         """Stop or resume giving jobs to a worker.
 
-        Its running jobs continue, and it learns of the change at its next `Take`. Returns `{"worker", "quiet"}`. The
-        fault is `not_found` if the leader does not know the worker.
+        Its running jobs continue, and it learns of the change at its next `Take` or `Extend`. Returns
+        `{"worker", "quiet"}`. The fault is `not_found` if the leader does not know the worker.
         """
         worker = self._names.resolve("worker", worker)
         if not self._backend.workers.set_worker_paused(require_leader(self._backend), worker, quiet):

@@ -293,13 +293,18 @@ class QueueWriteRpcHandlers:
         - `{"job", "ok": true, "lease_until_ms"}`, with `"cancel_requested": true` if the job should stop.
         - `{"job", "ok": false, "why", "message", "state"}`, where `why` is the name of a fault.
 
+        With `about`, the response also has the boolean `quiet`. Repeat it in `about`, so that a new leader learns it.
+
         Send the first `Extend` soon after a job starts, because it marks the job as started. Then send one call per
         worker after every third of the lease, and at least every 10 s.
         """
         worker = self._names.resolve("worker", worker)
         arguments = commands.check_extend_leases_command(worker, parse_json_param(items, "items"), lease_ms)
         self._record_worker_contact(worker, about)
-        return self._propose_command("Extend", arguments, build_default_response)
+        status = {} if about == "{}" else {"quiet": self._backend.workers.is_paused(worker)}
+        return self._propose_command(
+            "Extend", arguments, lambda index, result: build_default_response(index, result) | status
+        )
 
     def _record_worker_contact(self, worker: str, about: str, queues: Sequence[str] | None = None) -> None:
         info = check_worker_info(parse_json_param(about, "about"))

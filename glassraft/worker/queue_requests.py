@@ -4,7 +4,7 @@ import os
 import secrets
 import socket
 import time
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import Any
 
@@ -32,6 +32,7 @@ class QueueRequests:
         executor: str,
     ) -> None:
         self._queue = queue
+        self._initial_addresses = getattr(queue, "nodes", ())
         self._queues = queues
         self._tasks = tasks
         self._name = settings.name
@@ -55,7 +56,8 @@ class QueueRequests:
 
     def renew(self, action: actions.SendRenewals, load: Mapping[str, Any]) -> events.Renewed:
         items = [tuple(each.to_wire()) for each in action.renewals]
-        return events.Renewed(self._queue.extend(self._name, items, lease=self._lease_s, about=self._describe(load)))
+        responses = self._queue.extend(self._name, items, lease=self._lease_s, about=self._describe(load))
+        return events.Renewed(responses, getattr(responses, "is_quiet", None))
 
     def report(self, action: actions.SendOutcomes) -> events.Reported:
         return events.Reported(send_outcomes(self._queue, action.outcomes))
@@ -83,6 +85,11 @@ class QueueRequests:
         """Remove this worker from the leader's worker list. If that fails, the entry expires later."""
         with suppress(GlassraftError):
             self._queue.tell_end(self._name, self._incarnation)
+
+    def get_changed_addresses(self) -> Sequence[tuple[str, int]]:
+        """Return all known addresses of nodes if the client has learned any since the worker's creation, or else ()."""
+        addresses = getattr(self._queue, "nodes", ())
+        return () if addresses == self._initial_addresses else addresses
 
     def _describe(self, load: Mapping[str, Any]) -> Mapping[str, Any]:
         return {**self._details, **load, "pid": os.getpid(), "life": self._incarnation}

@@ -128,16 +128,19 @@ class Claims:
             return False
         return not self._step.has_reached(self._answered_at + ROUND_S)
 
+    def set_quiet(self, is_quiet: bool) -> None:
+        if is_quiet != self.is_quiet:
+            self._step.log(INFO, "quiet: not claiming new jobs until resumed" if is_quiet else "resumed claiming jobs")
+        self.is_quiet = is_quiet
+
     def on_response(self, event: Claimed) -> Sequence[Attempt]:
         """Return the new attempts."""
         assert self.in_flight is not None
         now = self._answered_at = self._step.now
         self.backoff.record_success()
         self._outbox.settle(self._carried, event.completed)
-        if event.is_quiet != self.is_quiet:
-            message = "quiet: not claiming new jobs until resumed" if event.is_quiet else "resumed claiming jobs"
-            self._step.log(INFO, message)
-        self.is_quiet, self._supports_start = event.is_quiet, event.supports_start
+        self.set_quiet(event.is_quiet)
+        self._supports_start = event.supports_start
         self._has_backlog = len(event.jobs) >= self.in_flight.count
         self._last_refill_size = max(0, len(event.jobs) - self.in_flight.count)
         self._latest_claimed = [

@@ -48,6 +48,8 @@ class ClaimFailed(Event):
 @dataclass
 class Renewed(Event):
     responses: Sequence[LeaseRenewal]
+    is_quiet: bool | None = None
+    """None if the node is too old to report it."""
 
 
 @dataclass

@@ -104,7 +104,7 @@ def build_release_report(
 ) -> OutcomeReport:
     """Build a report that returns the job to its queue for `delay_s` seconds, unless its `kind` cancels the job."""
     release = Release(attempt.job["id"], attempt.job["token"], round(1_000 * delay_s), reason, kind)
-    return OutcomeReport(attempt, release, log_message)
+    return OutcomeReport(attempt, release, " ".join(log_message.splitlines()))
 
 
 def _estimate_report_size(done: AttemptOutcome) -> int:

@@ -276,10 +276,18 @@ class WorkerCore:
         if now >= attempt.kill_at:
             attempt.kill_at = math.inf
             self._step.emit(SendSignal(attempt, Signal.KILL))
-            if attempt.abort_reason is AbortReason.TIMED_OUT and not self.settings.can_kill:
-                self.slots.record_hung(attempt)
+        if self._is_hung(attempt) and attempt not in self.slots.hung:
+            self.slots.record_hung(attempt)
+
+    def _is_hung(self, attempt: Attempt) -> bool:
+        """Return whether a task that cannot be killed has outlived its timeout, whatever aborted it first."""
+        has_ignored_abort = attempt.state is State.ABORTED and attempt.kill_at == math.inf
+        is_overdue = self._step.now >= attempt.started_at + attempt.timeout_s + FORCE_ABORT_DELAY_S
+        return has_ignored_abort and is_overdue and not self.settings.can_kill
 
     def _on_renewed(self, event: events.Renewed) -> None:
+        if event.is_quiet is not None:  # A worker whose slots are full sends no claims.
+            self.claims.set_quiet(event.is_quiet)
         for attempt, response in self._leases.on_response(event):
             if not response["ok"]:
                 self._abort(attempt, AbortReason.LEASE_LOST)

@@ -129,3 +129,34 @@ def test_number_of_replaced_hung_tasks_is_bounded():
         worker.wait(7)
     assert worker.claim is None
     assert worker.pop_log().endswith("it keeps its slot (hung jobs in this worker: 33)")
+
+
+def test_task_that_lost_its_lease_earlier_is_replaced_five_seconds_after_its_timeout():
+    worker = SteppedWorker(can_kill=False, prefetch=0)
+    worker.start({"timeout_ms": 20_000})
+    worker.wait(2)
+    worker.renew(STALE)
+    worker.wait(22)
+    assert worker.claim is None
+    worker.wait(2)
+    assert worker.claim.count == 1
+    assert worker.pop_log().count("is still running after its timeout") == 1
+
+
+@pytest.mark.parametrize("ending", [{"cancel": True}, {"snooze_s": 1}])
+def test_reason_of_cancel_or_snooze_is_logged_on_one_line_and_stored_unchanged(ending):
+    worker = SteppedWorker()
+    [attempt] = worker.start(PLAIN)
+    worker.end(attempt, FAILURE._replace(error="first\r\nsecond", **ending))
+    [release] = worker.acknowledge()
+    assert release.reason == "first\r\nsecond"
+    assert worker.pop_log().endswith(": first second")
+
+
+def test_busy_worker_learns_from_renewals_whether_it_is_quiet_unless_the_node_is_too_old():
+    worker = SteppedWorker(prefetch=0)
+    worker.start(PLAIN)
+    for reported, expected in [(None, False), (True, True), (None, True), (False, False)]:
+        worker.wait(11)
+        worker.step(events.Renewed([OK], reported))
+        assert worker.core.claims.is_quiet is expected
