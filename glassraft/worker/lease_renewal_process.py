@@ -22,6 +22,7 @@ from typing import Any, Final
 import glassraft
 from glassraft.errors import GlassraftError
 from glassraft.rpc.client_credentials import ClientCredentials, NodeAddressesAndCredentials
+from glassraft.rpc.leader_client import LeaderClient
 from glassraft.util.stop_with_parent import block_terminal_signals, hangup_signals_to_handle
 from glassraft.worker.core.attempt import Attempt
 from glassraft.worker.queue_client_interface import LOGGER
@@ -84,6 +85,13 @@ class LeaseRenewalProcess:
                 self._send([interval_s, leases])
             self._last_sent_leases = leases
 
+    def send_addresses(self, addresses: Sequence[tuple[str, int]]) -> None:
+        """Send addresses of nodes to the renewal process, unless it already has them."""
+        with self._lock:
+            if self._process is not None and addresses and addresses != self._cluster.addresses:
+                self._cluster = self._cluster._replace(addresses=addresses)
+                self._send({"addresses": addresses})
+
     def add_started_job(self, attempt: Attempt) -> None:
         """Add a prefetched job, which heartbeats omit until it starts, to the jobs of the last heartbeat."""
         with self._lock:
@@ -136,9 +144,8 @@ def run_lease_process(worker: str, lease_s: str, parent: str) -> None:
     if (first := messages.get()) is None:
         return
     addresses, access = first
-    with JobQueue(
-        NodeAddressesAndCredentials([(host, port) for host, port in addresses], ClientCredentials.deserialize(access))
-    ) as queue:
+    client = LeaderClient([(host, port) for host, port in addresses], access=ClientCredentials.deserialize(access))
+    with JobQueue(client) as queue:
         while True:
             try:
                 message = messages.get(timeout=interval_s if leases else PARENT_CHECK_INTERVAL_S)
@@ -153,7 +160,9 @@ def run_lease_process(worker: str, lease_s: str, parent: str) -> None:
                 continue
             if message is None:
                 return
-            if message[2:] == ["add"] and leases:
+            if isinstance(message, dict):
+                client.known_nodes.add_addresses(message["addresses"])
+            elif message[2:] == ["add"] and leases:
                 interval_s = min(interval_s, message[0])
                 leases += message[1]
             else:

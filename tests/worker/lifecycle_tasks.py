@@ -3,6 +3,7 @@
 import asyncio
 import atexit
 import os
+import signal
 import subprocess
 import sys
 import threading
@@ -96,6 +97,29 @@ def saves_its_place(path: str) -> None:
 @task
 async def saves_its_place_async(path: str) -> None:
     saves_its_place(path)
+
+
+@task
+def interrupts_itself_and_a_subprocess() -> int:
+    signal.raise_signal(signal.SIGINT)
+    return subprocess.call(["sh", "-c", "kill -INT $$"])
+
+
+@task
+async def dies_after_fork() -> None:
+    die_after_fork()
+
+
+def die_after_fork() -> None:
+    """Exit, and leave a forked process that holds the pipe to the worker open."""
+    if os.fork() == 0:
+        time.sleep(600)
+    os._exit(3)
+
+
+def die_during_startup_after_fork(connection: object) -> None:
+    os.setpgid(0, 0)
+    die_after_fork()
 
 
 def fail_to_start_without(path: Path) -> None:

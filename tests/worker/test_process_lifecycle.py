@@ -2,7 +2,9 @@
 
 import logging
 import os
+import signal
 import sys
+import threading
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, closing
 from pathlib import Path
@@ -13,6 +15,7 @@ import pytest
 from glassraft.worker import Worker
 from glassraft.worker.core import claims, worker_core
 from glassraft.worker.executors import event_loop
+from glassraft.worker.executors.child_processes import ProcessStartError, spawn_process
 from tests.support import sample_tasks
 from tests.support.in_memory_queue import InMemoryQueue
 from tests.support.live_cluster import eventually
@@ -194,3 +197,23 @@ def test_dead_job_causes_one_error_record_that_trackers_can_group(
     groups = {record.exc_info[0] if record.exc_info else record.msg for record in errors}
     assert (len(errors), len(groups)) == (4, 3 if kind == "processes" else 2)
     assert "s: ValueError: 100% wrong" in caplog.text
+
+
+@pytest.mark.skipif(sys.platform == "win32", reason="needs POSIX signals")
+def test_sigint_stops_a_subprocess_but_not_its_task(queue: InMemoryQueue, start: StartWorker) -> None:
+    job = queue.submit("interrupts_itself_and_a_subprocess")
+    start()
+    assert queue.wait_until_finished(job)["result"] == -signal.SIGINT
+
+
+@pytest.mark.skipif(sys.platform == "win32", reason="needs fork")
+def test_death_of_async_process_is_noticed_while_its_fork_lives(queue: InMemoryQueue, start: StartWorker) -> None:
+    job = queue.submit("dies_after_fork", max_attempts=1)
+    start()
+    assert "process died (exit status 3)" in queue.wait_until_finished(job)["error"]
+
+
+@pytest.mark.skipif(sys.platform == "win32", reason="needs fork")
+def test_death_of_starting_process_is_noticed_while_its_fork_lives() -> None:
+    with pytest.raises(ProcessStartError, match="exit status 3"):
+        spawn_process(lifecycle_tasks.die_during_startup_after_fork, closed=threading.Event())

@@ -23,10 +23,12 @@ from glassraft.worker.executors.base import (
     PickledSetup,
 )
 from glassraft.worker.executors.child_processes import (
+    LIVENESS_CHECK_INTERVAL_S,
     ORDERLY_EXIT_TIMEOUT_S,
     build_idle_process_died_error,
     build_process_died_error,
     describe_exit,
+    has_exited,
     kill_process_group,
     spawn_process,
     wait_for_exit,
@@ -34,6 +36,7 @@ from glassraft.worker.executors.child_processes import (
 from glassraft.worker.executors.event_loop import BlockedLoopReporter
 from glassraft.worker.executors.execution import Execution
 from glassraft.worker.executors.job_status_shared_memory import SharedJobState, allocate_job_states
+from glassraft.worker.executors.request_pipe import RequestPipe
 from glassraft.worker.queue_client_interface import LOGGER
 
 
@@ -129,8 +132,9 @@ class AsyncJobProcess:
 
     def read_messages(self) -> None:
         """Handle the process's messages, and then its exit."""
+        pipe = RequestPipe(self._connection)  # only for its fast wait, because the two ends do not take turns
         try:
-            while True:
+            while self._wait_for_message(pipe):
                 kind, run_id, value = pickle.loads(self._connection.recv_bytes())
                 if kind == "blocking":
                     with self._lock:
@@ -149,6 +153,13 @@ class AsyncJobProcess:
         except (EOFError, OSError):
             pass
         self._handle_exit()
+
+    def _wait_for_message(self, pipe: RequestPipe) -> bool:
+        """Wait until the pipe is readable. Return False if the process has died while a fork of it holds the pipe."""
+        while not pipe.wait(LIVENESS_CHECK_INTERVAL_S):
+            if has_exited(self._process):
+                return pipe.wait(0)
+        return True
 
     def _handle_exit(self) -> None:
         process = self._process

@@ -10,11 +10,11 @@ an Executor          wherever it runs them       like sync tasks                
 import os
 import pickle
 import threading
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cache, partial
 from queue import Empty, SimpleQueue
-from typing import TYPE_CHECKING, Final, Protocol
+from typing import TYPE_CHECKING, Any, Final, Protocol
 
 from glassraft.rpc.client_credentials import NodeAddressesAndCredentials
 from glassraft.tasks import registry
@@ -79,6 +79,12 @@ class JobProcessSetup:
             set_fallback_queue_factory(partial(_get_cached_queue_client, self.cluster))
         registry.load(self.modules)
         warn_of_missing_hooks(self.registered_hooks)
+
+    def update_addresses(self, job: Mapping[str, Any]) -> None:
+        """Let tasks call the nodes whose addresses the worker sent with a job. The original nodes may be gone."""
+        if self.cluster is not None and "node_addresses" in job:
+            cluster = self.cluster._replace(addresses=job["node_addresses"])
+            set_fallback_queue_factory(partial(_get_cached_queue_client, cluster))
 
 
 class PickledSetup:

@@ -70,6 +70,7 @@ def serve_sync_jobs(connection: Connection, shared_state: SharedJobState, pickle
             if (job := pipe.receive()) is None:
                 break
             shared_state.mark_received()
+            setup.update_addresses(job)
             done = invocation.ensure_picklable(runner.run(job, setup.hooks))
             pipe.send((tuple(done), setup.recycle_policy.recycle_reason(jobs)))  # a plain tuple is quicker to pickle
     hooks.stop_process()
@@ -115,15 +116,14 @@ class _AsyncJobChildLoop:
         self._event_loop = EventLoopThread(
             setup.hooks, self._on_job_finished, self._on_loop_blocked, self._on_thread_hung
         )
-        self._initializer = setup.initializer
+        self._setup = setup
         self._channels: dict[int, SharedJobState] = {}
-        self._recycle_policy = setup.recycle_policy
         self._has_requested_recycling = False
         self._finished_count = 0
 
     def serve(self) -> None:
         """Handle the worker's run and cancel messages until asked to exit."""
-        self._event_loop.start(self._initializer)
+        self._event_loop.start(self._setup.initializer)
         self._connection.send_bytes(b"")
         while (message := _receive_message(self._connection)) is not None:
             self._handle_message(*message)
@@ -134,6 +134,7 @@ class _AsyncJobChildLoop:
             job, state_index = arguments
             channel = self._channels[run_id] = SharedJobState(self._job_states[state_index])
             channel.mark_received()
+            self._setup.update_addresses(job)
             self._event_loop.submit_job(run_id, job, channel)
         else:
             self._event_loop.cancel_job(run_id)
@@ -141,7 +142,7 @@ class _AsyncJobChildLoop:
     def _on_job_finished(self, run_id: int, done: AttemptOutcome) -> None:
         self._channels.pop(run_id).detach()
         self._finished_count += 1
-        if reason := self._recycle_policy.recycle_reason(self._finished_count):
+        if reason := self._setup.recycle_policy.recycle_reason(self._finished_count):
             self._request_recycling(reason)
         self._send_to_worker(("done", run_id, invocation.ensure_picklable(done)))
 
@@ -171,10 +172,11 @@ def detach_from_worker() -> None:
     redirect_stdin_to_devnull()  # `multiprocessing` replaces only `sys.stdin`, which subprocesses do not use
     ignore_output_errors()
     discard_output_on_broken_pipe()
-    signal.signal(signal.SIGINT, signal.SIG_IGN)
     # A service manager may signal every process. Use a handler, because subprocesses would inherit SIG_IGN.
-    for number in (signal.SIGTERM, *hangup_signals_to_handle()):
+    for number in (signal.SIGINT, signal.SIGTERM, *hangup_signals_to_handle()):
         install_handler(number, lambda *_: None)
+    if sys.platform == "win32":  # There, a handled Ctrl-C would interrupt the wait for the worker's pipe.
+        signal.signal(signal.SIGINT, signal.SIG_IGN)
     _start_process_group()
     unblock_terminal_signals()
     parent = multiprocessing.parent_process()

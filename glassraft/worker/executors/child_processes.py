@@ -75,6 +75,8 @@ def spawn_process(
         raise ProcessStartError(f"cannot start a job process ({error})") from error
     try:
         while closed is not None and not connection.poll(LIVENESS_CHECK_INTERVAL_S):
+            if has_exited(process):
+                raise EOFError
             is_abandoned = abandoned is not None and abandoned.is_set()
             if is_abandoned or (closed.is_set() and not connection.poll(ORDERLY_EXIT_TIMEOUT_S)):
                 kill_process_group(process)

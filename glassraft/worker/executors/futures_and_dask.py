@@ -43,20 +43,22 @@ PROCESS_DIED_MESSAGE: Final = "the job's process died: it crashed, was killed or
 
 _running_job_handles: Final[dict[str, InProcessJobHandle]] = {}
 """The stop and progress handles of running jobs, by run ID. Only a job in the worker's own process finds its handle."""
-_initialised_runner_ids: Final[set[str]] = set()
+_setups_by_runner_id: Final[dict[str, JobProcessSetup]] = {}
+"""The setup with which each runner initialised this process. Each later copy would get a client of its own."""
 _initialisation_lock: Final = threading.Lock()
 
 
 def _run_job(runner_id: str, run_id: str, setup: JobProcessSetup, job: Mapping[str, Any]) -> AttemptOutcome:
     """Run a job inside the executor, first initialising the process if this worker has not used it before."""
     with _initialisation_lock:
-        if runner_id not in _initialised_runner_ids:
+        if runner_id not in _setups_by_runner_id:
             setup.initialise_process()
             hooks.start_process(setup.initializer)
             if os.getpid() != setup.worker_pid:
                 # A forked pool process runs these finalisers at exit, but not the `atexit` handlers.
                 Finalize(None, hooks.stop_process, exitpriority=0)
-            _initialised_runner_ids.add(runner_id)
+            _setups_by_runner_id[runner_id] = setup
+        _setups_by_runner_id[runner_id].update_addresses(job)
     channel = _running_job_handles.get(run_id, NULL_WORKER_CHANNEL)
     return invocation.run_task(job, channel, setup.hooks, prefers_own_loop=True)
 
@@ -152,8 +154,8 @@ class ConcurrentFuturesRunner:
     def close(self) -> None:
         """Run the stop hooks if jobs ran in this process. The caller owns the executor and its other processes."""
         with _initialisation_lock:
-            if self._runner_id in _initialised_runner_ids:
-                _initialised_runner_ids.remove(self._runner_id)
+            if self._runner_id in _setups_by_runner_id:
+                del _setups_by_runner_id[self._runner_id]
                 hooks.stop_process()
 
     def _on_future_done(self, attempt: Execution, run_id: str, future: "Future[AttemptOutcome]") -> None:
