@@ -135,6 +135,12 @@ def exercise_jobs(check, queue):
     queue.release_many([(job["id"], job["token"], 0, "", False, False, False, True)])
     check(queue.take, "w3", ["lost"])
 
+    dependency = queue.submit("short")
+    dependent = queue.submit("short", after=[dependency])
+    dependency.cancel()
+    queue.purge(dependency)
+    check(dependent.refresh)
+
 
 def exercise_bulk_operations(check, queue):
     bulk = queue.cancel_where(task="later")
