@@ -34,6 +34,10 @@ def rotated_file_path(path: Path, age: int) -> Path:
     return path if age == 0 else path.with_name(f"{path.stem}.{age}{path.suffix}")
 
 
+def _gzipped_file_path(path: Path, age: int) -> Path:
+    return Path(f"{rotated_file_path(path, age)}.gz")
+
+
 def find_event_files(directory: Path) -> dict[int, list[tuple[int, Path]]]:
     """Return the event files in `directory` by node ID, each as (age, path), with the newest (age 0) first."""
     found: dict[int, list[tuple[int, Path]]] = {}
@@ -100,14 +104,19 @@ class RotatingFile:
             return True
 
     def _shift_files(self) -> None:
-        """Shift this file and the older ones up by one number, and drop the oldest."""
-        if self._max_rotated_files == 0:
-            self.path.unlink(missing_ok=True)
+        """Shift this file and the older ones up by one number, and drop the oldest unless an operator gzipped it."""
+        keep = self._max_rotated_files
         age = 0
-        while age < self._max_rotated_files and rotated_file_path(self.path, age).exists():
+        while _gzipped_file_path(self.path, age).exists() or (
+            age < keep and rotated_file_path(self.path, age).exists()
+        ):
             age += 1
+        if age >= keep:
+            rotated_file_path(self.path, keep).unlink(missing_ok=True)
         for younger in range(age - 1, -1, -1):
-            os.replace(rotated_file_path(self.path, younger), rotated_file_path(self.path, younger + 1))
+            for path_at in (rotated_file_path, _gzipped_file_path):
+                with contextlib.suppress(FileNotFoundError):
+                    os.replace(path_at(self.path, younger), path_at(self.path, younger + 1))
 
     def close(self) -> None:
         """Close the file without syncing it to disk."""

@@ -2,6 +2,7 @@
 
 import contextlib
 import errno
+import gzip
 import json
 import operator
 import os
@@ -194,6 +195,27 @@ def test_rotation_limits_file_count_and_starts_each_file_with_state(make_node):
         assert events[0]["last_log_index"] == events[1]["entries"][0][0] - 1 if len(events) > 1 else True
     numbers = [event["seq"] for event in read_node(node.path.parent, 1)]
     assert numbers == list(range(numbers[0], node.writer.seq + 1))
+
+
+@pytest.mark.parametrize("keep", [2, 9])
+@pytest.mark.parametrize("gzipped_ages", [[1], [2], [1, 2]])
+def test_rotation_keeps_gzipped_files_and_their_order(make_node, keep, gzipped_ages):
+    node = make_node(max_bytes=1, keep=keep)
+    directory = node.path.parent
+    for _ in range(3):
+        node.append(1)
+        node.writer.flush()
+    for age in gzipped_ages:
+        path = directory / f"node-1.{age}.jsonl"
+        path.with_suffix(".jsonl.gz").write_bytes(gzip.compress(path.read_bytes()))
+        path.unlink()
+    for _ in range(4):
+        node.writer.flush()
+        stored = sorted(event["seq"] for path in directory.iterdir() for event in read_file(path))
+        assert [event["seq"] for event in read_node(directory, 1)] == stored
+    node.writer.close()
+    assert len(list(directory.glob("*.gz"))) == len(gzipped_ages)
+    assert len(list(directory.glob("*.jsonl"))) <= keep + 1
 
 
 def test_keep_0_retains_only_current_file(make_node):
