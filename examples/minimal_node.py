@@ -148,7 +148,7 @@ class Server:
         result = self.queue.apply(self.applied_index, command)
         self.log_event("applied", index=self.applied_index, command=entry.command)
         if (self.applied_index, entry) in self.results:  # Not so if a later leader has replaced the client's entry.
-            self.results[self.applied_index, entry] = json.dumps(result)
+            self.results[self.applied_index, entry] = json.dumps(result, default=str)
 
     def restore(self, snapshot: Snapshot) -> None:
         """Do nothing. This node takes no snapshots, so Raft can only restore the empty one."""

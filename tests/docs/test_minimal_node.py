@@ -211,11 +211,15 @@ def test_client_works_if_an_edit_has_broken_status(monkeypatch: pytest.MonkeyPat
     assert execute(["submit", "wash"], [1]) == 7
 
 
-def test_status_shows_jobs_that_are_objects(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_status_and_results_show_jobs_that_are_objects(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
     server = minimal_node.Server(reference.Raft, 1, {1: 1})
     monkeypatch.setattr(server.queue, "jobs", {"2": Path("wash")})
     assert server.status()["jobs"] == '{"2": "wash"}'
+    entry = minimal_node.Entry(1, '["list"]')
+    server.results[1, entry] = None
+    server.apply(entry)
+    assert server.results[1, entry] == '{"2": "wash"}'
 
 
 def test_election_timeout_is_not_rounded_and_heartbeats_keep_their_interval(
