@@ -45,6 +45,12 @@ def test_only_the_chosen_command_is_imported(arguments: str) -> None:
     assert {name.removeprefix(prefix) for name in loaded if name.startswith(prefix)} == {"launch_programs", "queues"}
 
 
+def test_retry_help_lists_the_exit_statuses(capsys: pytest.CaptureFixture[str]) -> None:
+    with pytest.raises(SystemExit):
+        build_parser("retry").parse_args(["retry", "--help"])
+    assert "exit status:" in capsys.readouterr().out
+
+
 def test_worker_help_does_not_mention_awaited_jobs(capsys: pytest.CaptureFixture[str]) -> None:
     with pytest.raises(SystemExit):
         build_parser("worker").parse_args(["worker", "--help"])

@@ -36,8 +36,9 @@ def add_commands(commands: CommandRegistry) -> None:
     )
     parser = commands.add("retry", _retry_jobs_command, "retry dead or cancelled jobs")
     parser.epilog = (
-        "A selected job overrides its failed dependencies and its start time. To keep the order of a workflow, use "
-        "--state dead, which restores the cancelled dependents once none of their dependencies is still failed."
+        "A selected job overrides its failed dependencies and its start time. To keep\n"
+        "the order of a workflow, use --state dead, which restores the cancelled\n"
+        f"dependents once none of their dependencies is still failed.\n\n{exit_codes.HELP_EPILOG}"
     )
     add_job_selection_arguments(parser)
     parser.add_argument(
