@@ -45,9 +45,20 @@ def make_submittable(exported: Mapping[str, Any]) -> dict[str, Any]:
     if "delays" in backoff:
         backoff = {"delays_ms": json.loads(backoff["delays"])}
     if "on_dead" in job:
-        call_arguments = {part: json.loads(text) for part, text in job["on_dead"].items() if part in ("args", "kwargs")}
-        job["on_dead"] = job["on_dead"] | call_arguments
-    return job | ({"backoff": backoff} if backoff else {})
+        job["on_dead"] = _make_handler_submittable(job["on_dead"])
+    return job | ({"backoff": _make_backoff_submittable(backoff)} if backoff else {})
+
+
+def _make_handler_submittable(stored: Mapping[str, Any]) -> dict[str, Any]:
+    handler = {name: json.loads(value) if name in ("args", "kwargs") else value for name, value in stored.items()}
+    if "backoff" in handler:
+        handler["backoff"] = _make_backoff_submittable(handler["backoff"])
+    return handler
+
+
+def _make_backoff_submittable(stored: Mapping[str, Any]) -> Mapping[str, Any]:
+    """Convert a lone factor from thousandths, because `job_to_wire` recognises the wire format only by its times."""
+    return {"factor": stored["factor"] / 1_000} if set(stored) == {"factor"} else stored
 
 
 def warn_about_uncopied_dependencies(entries: Sequence[tuple[int, Any]]) -> None:

@@ -5,7 +5,9 @@ from typing import Any
 
 from glassraft.cli.format.output import print_warning
 from glassraft.cli.job_flags import format_job_flag
+from glassraft.tasks.callables import get_signature
 from glassraft.tasks.job_specs import OPTIONS_REQUIRING_UNIQUE_KEY, drop_alternatives, merge_options
+from glassraft.tasks.registry import TASKS
 
 
 class JobFileDefaults:
@@ -21,6 +23,9 @@ class JobFileDefaults:
             return job
         given_in_ms = {name.removesuffix("_ms") for name in job if name.endswith("_ms")}
         flags = {name: value for name, value in self._flags.items() if name not in given_in_ms}
+        if "kwargs" in flags:
+            given = _parameters_given_by_position(job)
+            flags["kwargs"] = {name: value for name, value in flags["kwargs"].items() if name not in given}
         merged = merge_options(drop_alternatives(flags, given_in_ms), job)
         if "kwargs" in flags and isinstance(merged["kwargs"], dict):
             merged["kwargs"] = flags["kwargs"] | merged["kwargs"]
@@ -36,5 +41,14 @@ class JobFileDefaults:
 
     def _is_used(self, name: str, value: Any) -> bool:
         if name == "kwargs" and isinstance(value, dict):
-            return any(value[key] == each for key, each in self._flags[name].items())
+            return any(key in value and value[key] == each for key, each in self._flags[name].items())
         return bool(value == self._flags[name])
+
+
+def _parameters_given_by_position(job: Mapping[str, Any]) -> list[str]:
+    """Return the keywords that would repeat one of a job's positional arguments, if its task is registered."""
+    task = TASKS.get(str(job["task"]))
+    if task is None or not isinstance(job.get("args"), list):
+        return []
+    parameters = list(get_signature(task.function).parameters.values())
+    return [each.name for each in parameters[: len(job["args"])] if each.kind is each.POSITIONAL_OR_KEYWORD]

@@ -90,6 +90,23 @@ def test_flag_that_applies_to_no_job_causes_a_warning(flags: str, submit: Submit
     assert f"{flags.split()[0]} has no effect" in warnings
 
 
+def test_kwargs_flag_does_not_repeat_a_positional_argument(submit: Submit) -> None:
+    lines = [{"task": "step", "args": [1, 2]}, {"task": "step", "args": [1]}]
+    jobs, warnings = submit(json.dumps(lines), "--kwargs", '{"seed": 7}')
+    assert ([job["kwargs"] for job in jobs], warnings) == ([{}, {"seed": 7}], "")
+    assert "--kwargs has no effect" in submit(json.dumps(lines[0]), "--kwargs", '{"seed": 7}')[1]
+
+
+@pytest.mark.parametrize("backoff", [{"factor": 1.5}, {"factor": 1.5, "base": 2}])
+def test_copy_keeps_its_backoff_and_that_of_its_handler(
+    backoff: Any, submit: Submit, run: Run, queue: JobQueue
+) -> None:
+    original = queue.submit("step", backoff=backoff, on_dead={"task": "step", "backoff": backoff})
+    [copy], _ = submit(run("export", "--full")[1])
+    assert copy["backoff_factor"] == 1_500
+    assert copy["on_dead"] == queue.get(original)["on_dead"]
+
+
 def test_flags_supply_the_options_that_an_export_lacks(submit: Submit, run: Run, queue: JobQueue) -> None:
     queue.submit("step", queue="mail")
     other = queue.submit("step")
