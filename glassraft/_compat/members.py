@@ -163,10 +163,6 @@ def campaign(server: Any, why: str, *, transfer: bool = False) -> None:
         server.send(request_vote(server.id, peer, server.current_term, server.log.last, transfer=transfer))
 
 
-def has_released_names(cls: type) -> type:
-    return cls
-
-
 def is_pre_vote_running(state: Any) -> bool:
     return state.current is not None
 

@@ -48,3 +48,16 @@ def test_busy_or_stalled_node_is_reported_as_running(
 def test_versions_are_ordered_by_their_numbers() -> None:
     versions = ["0.1.0", "0.7.2", "0.7.10", "0.10.0"]
     assert sorted(["0.7.10", "0.10.0", "0.1.0", "0.7.2"], key=parse_version) == versions
+
+
+@pytest.mark.parametrize(
+    ("version", "advice"), [("0.1.0", "upgrade the nodes first, then the clients"), ("99.0.0", "upgrade this client")]
+)
+def test_doctor_advises_upgrading_whichever_is_older(
+    version: str, advice: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    response = {"id": 1, "version": version, "role": "leader", "term": 1, "leader_id": 1}
+    monkeypatch.setattr(doctor.Connection, "call", Mock(return_value=response))
+    config = write_config(tmp_path, [7401])
+    findings, _ = doctor.check_node(config, config.node(1), NO_CREDENTIALS)
+    assert [finding.to_do for finding in findings if finding.to_do] == [advice]

@@ -144,6 +144,12 @@ def test_zsh_and_fish_scripts_contain_commands_and_parse(shell: str) -> None:
         subprocess.run([shell, "-n"], input=text, text=True, timeout=20, check=True)
 
 
+def test_fish_completes_files_only_for_options_that_take_a_path() -> None:
+    lines = generate_script("fish", "glassraft", build_parser()).splitlines()
+    for option, takes_path in (("from", True), ("priority", False), ("json", False)):
+        assert {" -r -F " in line for line in lines if f" -l {option} " in line} == {takes_path}
+
+
 @pytest.mark.parametrize("has_rich", [True, False])
 def test_output_is_coloured_only_on_terminal_with_rich(
     has_rich: bool, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch

@@ -92,6 +92,14 @@ def test_statements_are_worded_as_in_the_reviewed_examples(request: pytest.Fixtu
     assert wording.format_examples(examples).splitlines() == expected, "run --update-transcripts, and read the diff"
 
 
+@pytest.mark.parametrize("example", ["RenamedStatement(node=1)", "StartFailed(renamed_field=1)"])
+def test_outdated_example_is_reported_instead_of_dropped(example, tmp_path, monkeypatch) -> None:
+    monkeypatch.setattr(wording, "EXAMPLES_FILE", tmp_path / "wordings.txt")
+    wording.EXAMPLES_FILE.write_text(f"{example}\n    n1 failed.\n", "utf-8")
+    with pytest.raises(AssertionError, match="update or delete this example"):
+        wording.read_examples()
+
+
 def test_playground_that_stops_before_the_commit_is_caught(monkeypatch: pytest.MonkeyPatch) -> None:
     find_next_stop = PlaygroundDisplayState._find_next_stop
 

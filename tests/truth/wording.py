@@ -8,7 +8,6 @@ import re
 import sys
 from collections import Counter
 from collections.abc import Collection, Iterable, Iterator, Mapping
-from contextlib import suppress
 from dataclasses import fields, is_dataclass
 from pathlib import Path
 
@@ -60,15 +59,17 @@ def check_text(statement: Statement) -> None:
 
 
 def read_examples() -> list[Statement]:
-    """Return the statements of the examples, except those whose class or fields no longer exist."""
+    """Return the statements of the examples. Fail if one is outdated, so that regenerating cannot drop it."""
     classes: dict[str, type] = {each.__name__: each for each in (Counter, ClientOutcome)}
     for name, module in sorted(sys.modules.items()):
         if name.startswith(("glassraft.events.", "glassraft.gui.", "glassraft.narration.", "glassraft.site.app.")):
             classes |= {key: each for key, each in vars(module).items() if isinstance(each, type)}
     examples = []
     for line in EXAMPLES_FILE.read_text("utf-8").splitlines()[::2]:
-        with suppress(NameError, TypeError):
+        try:
             examples.append(eval(line, classes))
+        except (NameError, TypeError) as error:
+            raise AssertionError(f"update or delete this example in {EXAMPLES_FILE.name}: {line}") from error
     return examples
 
 
