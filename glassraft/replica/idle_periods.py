@@ -8,6 +8,10 @@ no-op entry, and the state machine counts only the rest of the time between the 
 Reports are not stored on disk, so a restart of all nodes loses them, and leases then last longer. To prevent repeated
 restarts from extending a lease forever, a leader that was elected without a report appends regular Ticks for a while.
 It sends no reports during that time, so that its successor does the same.
+
+A leader also appends a Tick after each idle second while jobs run if it has no follower to remember a report, or if
+some node does not support reports. So do lessons and the playground, whose scripts and links refer to log indexes.
+Except in those two, a leader that has stalled appends a Tick with `slept_ms`, which excludes the stall from lease time.
 """
 
 from typing import NamedTuple

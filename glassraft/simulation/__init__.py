@@ -4,6 +4,8 @@ The real `Server`, Raft loop and queue state machine run on a simulated network,
 injected from a schedule that the seed determines, and the invariants are checked after every step. Run it with
 `python -m glassraft.simulation`; docs/correctness.md describes it.
 
+Some seeds use real SQLite files, or make the limits in world/production_limit_catalog.py tiny to reach rare branches.
+
 Reading order:
     single_run.py, settings.py: one run from start to finish, and its parameters.
     world/: the event loop, nodes, network, disks and clocks, and damage to the disks.

@@ -101,7 +101,7 @@ def readme_rows() -> Iterator[tuple[str, str, str]]:
         theirs = template.format(statistics.median(other_values))
         yield case, ours, f"{other}: {theirs}"
     gap_ms = statistics.median(read_cells("failover")["partitioned", "Failover time, ms"])
-    yield "Failover after a partition", f"{gap_ms:,.0f} ms", ""
+    yield "Failover after a partition", f"{gap_ms:,.0f} ms", "not measured"
 
 
 def readme_table() -> Sequence[str]:
@@ -151,7 +151,6 @@ GENERATORS_BY_SECTION: dict[str, Callable[[], Sequence[str]]] = {
             ("everyday", "Workload", "alternating rounds"),
             ("peers", "Measurement", "alternating rounds"),
             ("batches", "Workload", "rounds"),
-            ("latency-breakdown", "Step", ""),
             ("memory-and-disk", "The queue holds", ""),
             ("workers", "Measurement", "alternating rounds"),
             ("failover", "The leader is", "trials"),

@@ -29,7 +29,7 @@ NOT_COMPARED = {
     StartFailed: "only the entry point of a real process writes it",
     NoQuorumReturned: "only the RPC service logs this response, and the simulator does not run that service",
 }
-"""The kinds of statement that the simulator cannot produce. docs/correctness.md names them too."""
+"""The kinds of statement that the simulator cannot produce."""
 
 
 @cache

@@ -5,8 +5,10 @@ the leader crashes before the next one. A round of messages takes about 15 ms, m
 experiment varies the randomness of the election timeout, and the second its length. Pre-vote and the other
 extensions that the paper's cluster lacked are disabled.
 
-With timeouts of 150 to 155 ms, the result depends on assumptions that the paper does not specify. Each of these edits
-of this file gives the following median, over 1,000 trials:
+With timeouts of 150 to 155 ms, the median trial needs about nine elections; `DIFFERENCE_FROM_PAPER` gives the reason.
+The paper (§9.3) specifies a broadcast time of roughly 15 ms, but not how it was divided, or how far apart the timers
+started. This range is much more sensitive to those assumptions than a wider one. Each of these edits of this file
+gives the following median, over 1,000 trials:
 
     none                                                                                   1,177 ms
     all logs have the same length                                                          1,062 ms
@@ -51,7 +53,7 @@ NETWORK_DELAY_S, DISK_WRITE_S = (0.0005, 0.003), (0.002, 0.008)
 DIFFERENCE_FROM_PAPER: Final = """\
 At 150-155 ms, split votes make the simulation slower than the paper: all timers start at the same instant and expire
 within 5 ms, but a candidate needs about 7 ms to save its vote and reach the others. The paper's real timers started
-only approximately together, and a few milliseconds change this row severalfold (see docs/performance.md)."""
+only approximately together, and a few milliseconds change this row severalfold."""
 
 
 class TimeoutRange(NamedTuple):

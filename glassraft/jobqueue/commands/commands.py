@@ -7,6 +7,9 @@ A command is a JSON object with its keys in a fixed order, so its header can be 
 
     {"op":"Submit","t":<cluster time, ms>,"v":1,"s":"<session>","n":<number>,"low":<lowest awaited>,"a":{...}}
 
+`op` is the operation, `a` its arguments, and `v` the state machine version that it requires. If the command has a
+session, `n` is its sequence number there, and `low` the lowest one for which the client still awaits a response.
+
 The no-op entry that starts a term is {"op":"Noop","t":<cluster time, ms>}.
 """
 

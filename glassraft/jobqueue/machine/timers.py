@@ -24,6 +24,7 @@ from glassraft.jobqueue.machine.workflows import outcome_propagation
 from glassraft.jobqueue.states import READY, RUNNING, SCHEDULED, WAITING
 
 MAX_TIMERS_PER_COMMAND: Final = 256
+"""Maximum number of due events, such as expiries and deadlines, that are processed before a command, oldest first."""
 
 TIMER_KIND_LEASE_EXPIRY: Final = 0
 

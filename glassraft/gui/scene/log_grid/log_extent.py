@@ -1,7 +1,8 @@
 """The extent of the logs for which the cells of the Logs panel need room.
 
 A lesson's script is known in advance. Its cells have room for the whole part from the first step on, so that they keep
-their size and format.
+their size and format. If the part only submits jobs, every entry has a cell, possibly with just its term. If it has
+workers, the cells name the jobs, and bookkeeping is folded into gaps.
 """
 
 from collections.abc import Collection, Iterator
