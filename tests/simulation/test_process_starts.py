@@ -65,7 +65,7 @@ class Cell:
 
     @property
     def bound_s(self):
-        """The time that the rules in docs/how-to/workers.md allow for the backlog."""
+        """The time that the rules in worker/core/pending_starts.py allow for the backlog."""
         if not self.is_alone:  # The healthy worker could finish alone. A job waits at most 5 s for a new process.
             return ROUNDS * JOB_S + 5.0 + MARGIN_S
         starts = STARTS[self.starts]
