@@ -7,6 +7,7 @@ import asyncio
 import math
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterable, Mapping, Sequence
+from contextlib import ExitStack
 from functools import partial
 from typing import TYPE_CHECKING, Any, NamedTuple, ParamSpec, TypeVar, overload
 
@@ -25,6 +26,7 @@ from glassraft.client.busy_backoff import skip_poll_if_busy
 from glassraft.client.stalled_waits import StallDetector
 from glassraft.client.wait_for_jobs import convert_no_quorum_to_timeout, timeout_to_seconds
 from glassraft.tasks.argument_copies import copy_plain_containers
+from glassraft.tasks.current_job_context import free_worker_slot_while_waiting
 from glassraft.tasks.job_specs import Duration, JobSpec
 
 if TYPE_CHECKING:
@@ -96,7 +98,9 @@ class AsyncBatch(str):
         """Wait until the batch is closed and all its jobs have finished; return its job counts. See `Batch.wait`."""
         timeout = timeout_to_seconds(timeout)
         stall_detector = StallDetector(self._queue.sync, timeout)
-        with convert_no_quorum_to_timeout(f"batch {self.name} has finished", timeout):
+        with convert_no_quorum_to_timeout(f"batch {self.name} has finished", timeout), ExitStack() as stack:
+            if timeout != 0:  # An inline queue runs jobs here, which must not block the event loop.
+                await self._queue.call(lambda: stack.enter_context(free_worker_slot_while_waiting()))
             for call_timeout_s, pause_s in iter_poll_timeouts_and_pauses(timeout):
                 with skip_poll_if_busy(is_last=not pause_s):
                     status = await self._queue.call(partial(self._batch.refresh, call_timeout_s))

@@ -6,6 +6,7 @@ Like a `Job`, each handle is a string that holds its ID and queries the queue on
 import math
 import time
 from collections.abc import Callable, Iterable, Iterator, Mapping
+from contextlib import nullcontext
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, ParamSpec, TypeVar, overload
 
 from glassraft.api_types import BatchDetails, BulkDetails
@@ -13,6 +14,7 @@ from glassraft.client.busy_backoff import skip_poll_if_busy
 from glassraft.client.stalled_waits import StallDetector
 from glassraft.client.wait_for_jobs import MIN_POLL_TIMEOUT_S, convert_no_quorum_to_timeout, timeout_to_seconds
 from glassraft.errors import NotFinished
+from glassraft.tasks.current_job_context import free_worker_slot_while_waiting
 from glassraft.tasks.job_handle import Job
 from glassraft.tasks.job_specs import (
     Duration,
@@ -145,7 +147,8 @@ class Batch(str):
         """
         timeout = timeout_to_seconds(timeout)
         stall_detector = StallDetector(self._queue, timeout)
-        with convert_no_quorum_to_timeout(f"batch {self.name} has finished", timeout):
+        freed_slot = nullcontext() if timeout == 0 else free_worker_slot_while_waiting()
+        with convert_no_quorum_to_timeout(f"batch {self.name} has finished", timeout), freed_slot:
             for status in poll_with_backoff(self.refresh, timeout):
                 if status["is_finished"]:
                     return status["counts"]
