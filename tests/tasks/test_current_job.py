@@ -2,10 +2,11 @@
 
 import asyncio
 from contextvars import copy_context
+from unittest.mock import Mock
 
 import pytest
 
-from glassraft import JobQueue, NoJob, current_job, task
+from glassraft import JobQueue, NoJob, current_job, task, using
 from glassraft.tasks.current_job_context import use_as_current_job
 from glassraft.tasks.invocation import run_task_async
 
@@ -52,3 +53,18 @@ def test_asyncio_task_that_outlives_its_job_has_no_job() -> None:
             await left_behind[0]
 
     asyncio.run(run())
+
+
+def test_job_submits_through_a_default_queue_that_wraps_a_client() -> None:
+    @task
+    def child() -> None: ...
+
+    @task
+    def parent() -> None:
+        current_job().submit(child)
+
+    with JobQueue.inline(raise_errors=True) as queue:
+        wrapper = Mock(spec=["submit_many"], wraps=queue)
+        with using(wrapper):
+            queue.submit(parent)
+    wrapper.submit_many.assert_called_once()
