@@ -20,6 +20,8 @@ DURATION_SETTINGS: Final = frozenset(
 
 def worker_queue_names_to_wire(queues: Sequence[str] | Mapping[str, int]) -> Sequence[str] | Mapping[str, int]:
     """Convert the queues that a worker claims from to a JSON-serializable list of names or dictionary of weights."""
+    if isinstance(queues, str):
+        return [queues]
     return dict(queues) if isinstance(queues, Mapping) else list(queues)
 
 

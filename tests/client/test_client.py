@@ -326,3 +326,9 @@ def test_repeated_rejections_do_not_open_new_sessions(cluster: FakeCluster, queu
         with pytest.raises(Fault, match="no room"):
             queue.submit("t")
     assert len(cluster.sessions) == 1
+
+
+def test_take_reads_a_string_as_one_queue_name() -> None:
+    with JobQueue.embedded() as queue:
+        job = queue.submit("t", queue="mail")
+        assert [each["id"] for each in queue.take("w", "mail")] == [job]
