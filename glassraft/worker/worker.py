@@ -298,8 +298,8 @@ class Worker:
                 seconds.
 
         Raises:
-            BadArgument: The worker has already run, or jobs run in processes and the main module calls `run` outside
-                an `if __name__ == "__main__":` block.
+            BadArgument: Jobs run in processes, and the main module calls `run` outside an
+                `if __name__ == "__main__":` block.
             GlassraftError: With `burst`, the cluster is unavailable or job processes keep failing to start.
 
         Example:
@@ -312,7 +312,7 @@ class Worker:
         if self._is_reimported:
             return
         if self._core.phase is Phase.STOPPED:
-            raise BadArgument(f"worker {self.name} has already run and shut down: create a new Worker for each run")
+            LOGGER.warning("worker %s has shut down and runs no more jobs: create a new Worker for each run", self.name)
         self._core.settings.is_burst = burst
         ensure_standard_streams()
         enable_line_buffering()
