@@ -2,7 +2,7 @@
 
 import re
 import time
-from datetime import datetime
+from datetime import datetime, timedelta
 from typing import Final
 
 from glassraft.errors import BadArgument
@@ -22,6 +22,11 @@ _NUMBER_WITH_UNIT_RE: Final = re.compile(r"(?<!\d)(\d+(?:\.\d+)?)\s*([a-z]+)\s*"
 _NUMBER_RE: Final = re.compile(r"\d+(?:\.\d+)?")
 _DATE_RE: Final = re.compile(r"(\d{4})-(\d{1,2})-(\d{1,2})(?:(?:\s*T\s*|\s+)(\d{1,2}):(\d\d.*))?")
 _TIME_WITH_SECONDS_RE: Final = re.compile(r"\d:\d\d:\d\d|\D\d{6}")
+_DATE_WITH_OFFSET_RE: Final = re.compile(r"[\d-]{8,10}\+(0\d|1[0-4])(:?\d\d)?")
+_HYPHENATED_TIME_RE: Final = re.compile(r"[\s_]\d\d-\d\d$")
+_FRACTIONAL_OFFSET_RE: Final = re.compile(r"[+-][\d:]+[.,]0*[1-9]\d*$")
+_MIN_UTC_OFFSET: Final = timedelta(hours=-12)
+_MAX_UTC_OFFSET: Final = timedelta(hours=14)
 
 _YEAR: Final = r"(19|20)\d\d"
 _MONTH: Final = r"(0[1-9]|1[0-2])"
@@ -74,16 +79,32 @@ def parse_timestamp(text: str) -> float:
         raise BadArgument(
             f"a timestamp must be a date and time such as {now}, or seconds since 1970, not {short_repr(text)}"
         ) from None
+    _reject_misread_offset(text.strip(), parsed)
     if _has_misread_fraction(normalised, parsed):
         raise BadArgument(f"the time in {short_repr(text)} is ambiguous: write it with colons, such as 18:45")
     return timestamp
 
 
-def _has_misread_fraction(text: str, parsed: datetime) -> bool:
-    """Return True if `fromisoformat` took minutes or seconds for a fraction of a second, as in 18.45 or +05.30."""
+def _reject_misread_offset(text: str, parsed: datetime) -> None:
+    """Raise `BadArgument` if `fromisoformat` misread a UTC offset, or confused one with the time of day."""
     offset = parsed.utcoffset()
-    if offset and offset.microseconds:
-        return True
+    if _DATE_WITH_OFFSET_RE.fullmatch(text):
+        problem = f"the UTC offset in {short_repr(text)} would be read as the time of day"
+    elif offset is None:
+        return
+    elif offset.microseconds or _FRACTIONAL_OFFSET_RE.search(text.replace(" ", "")):
+        problem = f"the UTC offset in {short_repr(text)} has a fraction"
+    elif not _MIN_UTC_OFFSET <= offset <= _MAX_UTC_OFFSET:
+        problem = f"{short_repr(text)} would be read as {parsed:%H:%M at %Z}, an offset that no time zone has"
+    elif _HYPHENATED_TIME_RE.search(text):
+        problem = f"the minutes in {short_repr(text)} would be read as a UTC offset"
+    else:
+        return
+    raise BadArgument(f"{problem}: write a time with colons after the date, such as 18:15 or 18:15+05:30")
+
+
+def _has_misread_fraction(text: str, parsed: datetime) -> bool:
+    """Return True if `fromisoformat` took minutes or seconds for a fraction of a second, as in 18.45."""
     return parsed.microsecond > 0 and not _TIME_WITH_SECONDS_RE.search(text)
 
 

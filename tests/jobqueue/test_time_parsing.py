@@ -138,3 +138,30 @@ def test_date_and_time_without_separators_is_rejected(at: str | int) -> None:
 @pytest.mark.parametrize("text", ["2028062418", "200000000000", "253402300799"])
 def test_distant_epoch_seconds_are_accepted(text: str) -> None:
     assert time_parsing.parse_timestamp(text) == int(text)
+
+
+@pytest.mark.parametrize(
+    ("text", "cause"),
+    [
+        ("2090-06-24 18-15", "UTC-15:00, an offset that no time zone has"),
+        ("2090-06-24 18:00-19:00", "UTC-19:00, an offset that no time zone has"),
+        ("2090-06-24 18:00+14:30", "an offset that no time zone has"),
+        ("2090-06-24 09-10", "minutes .* would be read as a UTC offset"),
+        ("2090-06-24 18-00", "minutes .* would be read as a UTC offset"),
+        ("2090-06-24+02:00", "would be read as the time of day"),
+        ("20900624+1400", "would be read as the time of day"),
+        ("2090-06-24 18:00+00.30", "offset .* has a fraction"),
+        ("2090-06-24 18:00:00-00,05", "offset .* has a fraction"),
+    ],
+)
+def test_misread_utc_offset_is_rejected_with_its_cause(text: str, cause: str) -> None:
+    with pytest.raises(BadArgument, match=cause):
+        job_to_wire({"at": text})
+
+
+@pytest.mark.parametrize(
+    "clock", ["", " 18:00-12", " 18:00+14:00", " 18:00+02.00", " 18:00:01.5-0330", "T18-05", "-09:00:01.5", "+18:00"]
+)
+def test_real_utc_offset_or_unusual_separator_is_accepted(clock: str) -> None:
+    text = f"2090-06-24{clock}"
+    assert time_parsing.parse_timestamp(text) == datetime.fromisoformat(text).timestamp()
