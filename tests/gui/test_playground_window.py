@@ -197,6 +197,9 @@ def test_entry_card_shows_holders_and_electors(driver: PlaygroundDriver) -> None
     marked = driver.window.panels.card.highlighted_majorities
     assert marked is not None
     assert (marked.holders, marked.electors, marked.both) == ((1, 3), (1, 2, 3), (1, 3))
+    driver.wait_until(
+        lambda: "ringed: voted for the leader; bold: also has the entry" in panel_texts(driver, "cluster")
+    )
 
 
 @on_tk

@@ -54,7 +54,7 @@ CANDIDATE_DASH = (9.0, 4.0)
 LINK_CLICK_TOLERANCE_PX = 7.0
 
 SHORT_USAGE_HINT = "click anything, or press ?"
-VOTER_HIGHLIGHT_LEGEND_TEXT = "ringed: the majority that elected the leader; bold: also has the entry"
+VOTER_HIGHLIGHT_LEGEND_TEXT = "ringed: voted for the leader; bold: also has the entry"
 
 TIMER_ARC_RESOLUTION = 1 / 120
 """Step in which the arc of an election timer shrinks: 1/120 of a circle, about its movement per frame."""
