@@ -9,6 +9,7 @@ import threading
 from collections.abc import Callable, Collection, Iterable, Mapping
 from concurrent.futures import Executor, ThreadPoolExecutor
 from contextlib import nullcontext, suppress
+from dataclasses import replace
 from functools import partial
 from itertools import count
 from random import Random
@@ -249,6 +250,7 @@ class Worker:
                 pickle.dumps(setup)
             except (pickle.PicklingError, AttributeError, TypeError) as error:
                 raise BadArgument(f"hooks must be module-level functions when jobs run in processes: {error}") from None
+            setup = replace(setup, get_current_cluster=lambda: getattr(self._queue, "cluster", None))
             return ProcessRunner(self.slots, setup, is_async, self)
         if isinstance(executor, str) and executor.startswith(dask_cluster.DASK_URL_SCHEME):
             return DaskRunner(executor, setup, self, MainModule.defining(self._tasks.values()))

@@ -9,6 +9,7 @@ import pytest
 
 from glassraft import JobQueue, Worker
 from glassraft.rpc.leader_client import LeaderClient
+from glassraft.tasks.default_queue import default_queue
 from glassraft.worker.core import claims
 from glassraft.worker.core.attempt import Attempt
 from glassraft.worker.executors.child_processes import SPAWN_CONTEXT
@@ -45,6 +46,21 @@ def test_tasks_call_the_nodes_that_the_worker_has_learned(
         with running_workers(worker):
             for task in (sums_below, sums_below_async):
                 assert queue.submit(task.name, 1, max_attempts=1).result(60) == 1
+
+
+def read_stats() -> None:
+    default_queue().stats()
+
+
+def test_start_hooks_call_the_nodes_that_the_worker_has_learned(
+    lost_node: LeaderClient, make_cluster: MakeCluster
+) -> None:
+    with JobQueue(lost_node) as queue:
+        worker = Worker(queue, {plus.name: plus}, concurrency=1, executor="processes", initializer=read_stats)
+        learn_members(lost_node, make_cluster)
+        job = queue.submit(plus, 1)
+        worker.run(burst=True)
+        assert job.refresh()["state"] == "succeeded"
 
 
 def test_lease_renewal_process_calls_the_nodes_that_the_worker_has_learned(

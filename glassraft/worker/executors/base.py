@@ -66,6 +66,8 @@ class JobProcessSetup:
     """The worker's process ID, used to detect an executor whose threads run in the worker's own process."""
     breakpoint_advice: str = field(default_factory=lambda: get_breakpoint_advice() or ADVICE_FOR_APPLICATIONS)
     """How to get a debugger's prompt. Only the worker's process knows the command that started it."""
+    get_current_cluster: Callable[[], NodeAddressesAndCredentials | None] | None = None
+    """A function with which `PickledSetup` updates `cluster`, for the start hooks. It stays in the worker."""
 
     def initialise_process(self) -> None:
         """Prepare the current process for jobs: set up Django and import the tasks. The caller runs the start hooks."""
@@ -94,7 +96,9 @@ class PickledSetup:
     """
 
     def __init__(self, setup: JobProcessSetup) -> None:
-        self._without_functions = replace(setup, hooks=NO_HOOKS, initializer=None)
+        if setup.cluster is not None and setup.get_current_cluster is not None:
+            setup = replace(setup, cluster=setup.get_current_cluster())
+        self._without_functions = replace(setup, hooks=NO_HOOKS, initializer=None, get_current_cluster=None)
         self._functions = pickle.dumps((setup.hooks, setup.initializer))
 
     def initialise_process(self) -> JobProcessSetup:
