@@ -28,7 +28,11 @@ def list_events(script):
         (DENIED, ["n1 was killed.", "n2 and n3 denied n4 a vote: n4's log was behind."]),
         (
             f"{FIVE_NODES}; crash n2; propose n1 x; take w n1; restart n2; heartbeat n1",
-            ["n2 was killed.", "n2 restarted.", "n2 caught up: n1 sent it entries 2 to 3."],
+            [
+                "n2 was killed.",
+                "n2 restarted as a follower, as every node does.",
+                "n2 caught up: n1 sent it entries 2 to 3.",
+            ],
         ),
         (
             f"{FIVE_NODES}; transfer n1 n2",

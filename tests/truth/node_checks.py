@@ -49,7 +49,9 @@ def _requested_positions(candidate: int, is_pre_vote: bool, truth: Truth) -> set
 
 @checks(node_records.NodeStarted)
 def _check_start(record: node_records.NodeStarted, truth: Truth) -> None:
-    runs = {state.incarnation for state in _states_so_far(record.node, truth) if state.process == "running"}
+    running = [state for state in _states_so_far(record.node, truth) if state.process == "running"]
+    runs = {state.incarnation for state in running}
+    assert next(state.role for state in running if state.incarnation == max(runs)) == "follower"
     assert any(state.process == "running" for state in _steps(record, truth))
     assert record.is_restart == (len(runs) > 1)
     assert record.last_run in ((None, "abrupt") if record.is_restart else (None,))

@@ -44,7 +44,7 @@ class PastProcessChange(PastEvent):
             case ProcessEnded(is_failed_start=is_failed_start):
                 return f"n{self.node} {'failed to start' if is_failed_start else 'went down'}."
             case NodeStarted():
-                return f"n{self.node} restarted."
+                return f"n{self.node} restarted as a follower, as every node does."
             case NodeStopped(has_failed=has_failed):
                 return f"n{self.node} {'stopped with an error' if has_failed else 'shut down'}."
             case _:
