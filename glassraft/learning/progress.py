@@ -69,7 +69,7 @@ class LearnerProgress:
         self.store = ProgressFile(store) if isinstance(store, Path) else store
         self._records: dict[str, dict[str, Any]] = {}
         self._stored_records = self._records
-        """What the store last contained. It differs from `_records` after a failed write."""
+        """The records that the store last contained. They differ from `_records` after a failed write."""
         self.reload()
 
     def reload(self) -> bool:

@@ -300,8 +300,8 @@ class Worker:
                 seconds.
 
         Raises:
-            BadArgument: Jobs run in processes, and the main module calls `run` outside an
-                `if __name__ == "__main__":` block.
+            BadArgument: The worker has already run, or jobs run in processes and the main module calls `run` outside
+                an `if __name__ == "__main__":` block.
             GlassraftError: With `burst`, the cluster is unavailable or job processes keep failing to start.
 
         Example:
@@ -314,7 +314,7 @@ class Worker:
         if self._is_reimported:
             return
         if self._core.phase is Phase.STOPPED:
-            LOGGER.warning("worker %s has shut down and runs no more jobs: create a new Worker for each run", self.name)
+            raise BadArgument(f"worker {self.name} has already run and shut down: create a new Worker for each run")
         self._core.settings.is_burst = burst
         ensure_standard_streams()
         enable_line_buffering()

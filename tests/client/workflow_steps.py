@@ -1,4 +1,4 @@
-"""What a user knows before and after one call to a queue, in the terms of docs/how-to/workflows.md.
+"""A user's view of a queue before and after one call, in the terms of docs/how-to/workflows.md.
 
 These records hold only what the user asked for and what the queue reported. They predict nothing.
 """
