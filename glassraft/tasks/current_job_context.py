@@ -384,7 +384,7 @@ def get_follow_up_jobs(job: CurrentJob) -> tuple[Mapping[str, Any], ...]:
 
 def get_queue_of_job(job: CurrentJob) -> "JobQueue":
     """Return a client for the queue that holds the job, which need not be the default queue."""
-    return queue_of_job(job._channel.queue_client)
+    return queue_of_job(getattr(job._channel, "queue_client", None))  # A test may pass None to `CurrentJob.of`.
 
 
 def get_claimed_job(job: CurrentJob) -> Mapping[str, Any]:

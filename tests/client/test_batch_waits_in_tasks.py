@@ -12,18 +12,18 @@ pytestmark = pytest.mark.usefixtures("tasks_as_before")
 @pytest.mark.parametrize("parent", ["waits", "awaits"])
 def test_batch_finishes_while_a_task_waits_for_it(parent: str) -> None:
     @task
-    def double(number: int) -> int:
+    def double_in_batch(number: int) -> int:
         return 2 * number
 
     @task
     def waits() -> dict[str, int]:
-        return glassraft.map(double, [1, 2]).batch.wait(1)
+        return glassraft.map(double_in_batch, [1, 2]).batch.wait(1)
 
     @task
     async def awaits() -> dict[str, int]:
         async with AsyncJobQueue(default_queue()) as client:
             async with await client.batch() as batch:
-                await batch.submit_many([double.spec(1), double.spec(2)])
+                await batch.submit_many([double_in_batch.spec(1), double_in_batch.spec(2)])
             return await batch.wait(1)
 
     with JobQueue.inline(raise_errors=True) as queue:
