@@ -332,8 +332,9 @@ class LeaderSearch:
         if unreachable_leaders := named_leaders.difference(reachable):
             address = host_port.format_address(*self._known_nodes.nodes[min(unreachable_leaders)])
             return f"cannot reach the leader: {summary}, but not {address}"
-        problem = "no leader" if self._named_leaders and not named_leaders else "timed out"
-        return f"{problem}: {summary}, but none accepted the request"
+        if self._named_leaders and not named_leaders:
+            return f"no leader: {summary}, but none accepted the request"
+        return f"timed out: {summary}, but none accepted the request"
 
     def make_error(self, message: str, kind: type[NoQuorum] = NoQuorum) -> GlassraftError:
         """Return `OutcomeUnknown` if the call may have taken effect, and an error of this `kind` otherwise."""
