@@ -13,6 +13,7 @@ from glassraft.client.batches import Batch, Bulk, encode_job_filter
 from glassraft.client.job_rpc_coalescers import parse_submit_many_response
 from glassraft.client.transport import Transport
 from glassraft.jobqueue.canonical_json import canonical
+from glassraft.jobqueue.time_parsing import reject_yyyymmdd_integer
 from glassraft.tasks.job_handle import Job
 
 if TYPE_CHECKING:
@@ -106,6 +107,8 @@ class BulkOperationsMixin:
         return self._start_bulk_operation("Purge", wanted)
 
     def _start_bulk_operation(self, method: str, filters: Mapping[str, Any], *params: Any) -> Bulk:
+        for name in ("since", "before"):
+            reject_yyyymmdd_integer(filters.get(name))
         return Bulk.of(
             cast("JobQueue", self),
             self._call_in_session(method, canonical(encode_job_filter(filters)), *params)["bulk"],

@@ -242,3 +242,13 @@ def test_nodes_are_accepted_as_string_list_or_environment_variable(nodes: Any, m
     assert JobQueue(nodes).nodes == expected
     monkeypatch.setenv("GLASSRAFT_CLUSTER", "n1:7401,n2:7402")
     assert JobQueue().nodes == expected
+
+
+@pytest.mark.parametrize("wanted", [{"since": 20280101}, {"before": 202001011200}])
+def test_bulk_operation_rejects_a_date_written_as_an_integer(wanted: dict[str, int]) -> None:
+    """As seconds since 1970, either bound would select every job."""
+    with JobQueue.embedded() as queue:
+        job = queue.submit("task")
+        with pytest.raises(BadArgument, match="would be read as seconds since 1970"):
+            queue.cancel_where(**wanted)
+        assert job.state == "ready"
