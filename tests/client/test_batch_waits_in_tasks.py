@@ -9,18 +9,18 @@ from glassraft.tasks.default_queue import default_queue
 pytestmark = pytest.mark.usefixtures("tasks_as_before")
 
 
-@pytest.mark.parametrize("parent", ["waits", "awaits"])
+@pytest.mark.parametrize("parent", ["waits_for_batch", "awaits_for_batch"])
 def test_batch_finishes_while_a_task_waits_for_it(parent: str) -> None:
     @task
     def double_in_batch(number: int) -> int:
         return 2 * number
 
     @task
-    def waits() -> dict[str, int]:
+    def waits_for_batch() -> dict[str, int]:
         return glassraft.map(double_in_batch, [1, 2]).batch.wait(1)
 
     @task
-    async def awaits() -> dict[str, int]:
+    async def awaits_for_batch() -> dict[str, int]:
         async with AsyncJobQueue(default_queue()) as client:
             async with await client.batch() as batch:
                 await batch.submit_many([double_in_batch.spec(1), double_in_batch.spec(2)])
