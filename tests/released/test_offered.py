@@ -35,6 +35,7 @@ CONFLICTS = {
     "9b1b9a37": {},
     "3a24e5ab": {},
     "0738c962": {},
+    "50353e12": {},
 }
 """The parameters whose positions differ between the releases. The later release wins, as the upgrade page says."""
 

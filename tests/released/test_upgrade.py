@@ -25,8 +25,8 @@ from tests.support.requirements import open_commit_or_skip
 
 CURRENT_CHECKOUT = Path(__file__).resolve().parents[2]
 
-OLDER_RELEASES = ["ef30842", "2968de2a", "22dfa11b", "23dd1dc7", "06118482", "9b1b9a37", "3a24e5ab"]
-PREVIOUS_RELEASE = "0738c962"
+OLDER_RELEASES = ["ef30842", "2968de2a", "22dfa11b", "23dd1dc7", "06118482", "9b1b9a37", "3a24e5ab", "0738c962"]
+PREVIOUS_RELEASE = "50353e12"
 """The release from which continuous integration upgrades."""
 
 
