@@ -84,9 +84,10 @@ def test_loop_that_begins_beside_a_node_partitions_it_instead_of_killing_it(live
     assert fake_controls.links == [(1, id) for id in MEMBERS[1:]]
 
 
-def test_click_that_slips_a_little_still_kills(live, fake_controls):
+@pytest.mark.parametrize(("inset", "slip"), [(30, 8), (30, 15), (30, 30), (1, -8)])
+def test_click_that_slips_a_little_or_within_the_node_still_kills(live, fake_controls, inset, slip):
     box = find_region(live, "node", 1)
-    live.screen.drag("cluster", (box.x0 + 30, box.y0 + 30), (box.x0 + 38, box.y0 + 30))
+    live.screen.drag("cluster", (box.x0 + inset, box.y0 + inset), (box.x0 + inset + slip, box.y0 + inset))
     assert fake_controls.calls == [("kill", 1)]
 
 

@@ -17,7 +17,7 @@ from glassraft.gui.controllers.key_bindings import (
     index_bindings_by_key_name,
 )
 from glassraft.gui.controllers.node_and_network_actions import KILL_NODE_ACTION, RESTART_NODE_ACTION, RESUME_NODE_ACTION
-from glassraft.gui.drawing.layout import MIN_SIMPLE_WINDOW_SIZE, MIN_WINDOW_SIZE, Box, simplify_layout
+from glassraft.gui.drawing.layout import MIN_SIMPLE_WINDOW_SIZE, MIN_WINDOW_SIZE, Box, layout_node_ring, simplify_layout
 from glassraft.gui.drawing.shapes import DisplayList, TextWidthFunction
 from glassraft.gui.narration import explanation_popup_text
 from glassraft.gui.narration.explanation_popup_text import ButtonLabelAndCallback
@@ -67,7 +67,7 @@ PRE_VOTE_DISABLED_SCRIPT_COMMENT = (
 VIEW_PREFERENCE_KEY = "view"
 
 NODE_CLICK_TOLERANCE_PX = 12.0
-"""The distance that the pointer may slip during a click on a node. Beyond it, the user is drawing a loop."""
+"""The distance that the pointer may slip during a click at a node's edge. Within the node, it may slip further."""
 
 
 class MainWindow(ClusterWindowBase):
@@ -145,7 +145,8 @@ class MainWindow(ClusterWindowBase):
                 self._on_timeline_drag(event)
             case PointerMoved("cluster", is_dragging=True):
                 self._cancel_click_if_dragged(event)
-                self._on_selection_lasso_drag(event)
+                if self._pending_click is None:
+                    self._on_selection_lasso_drag(event)
             case PointerMoved(panel):
                 self._set_hovered_element(panel, self.panels.clickable_element_at(event))
                 self.panels.update_tooltip(event)
@@ -179,7 +180,16 @@ class MainWindow(ClusterWindowBase):
 
     def _cancel_click_if_dragged(self, event: PointerEvent) -> None:
         press = self._pending_click
-        if press is not None and math.dist((press.x, press.y), (event.x, event.y)) > NODE_CLICK_TOLERANCE_PX:
+        if press is None:
+            return
+        start, end = (press.x, press.y), (event.x, event.y)
+        box = self.panels.boxes["cluster"]
+        ring = layout_node_ring(box.width, box.height, self.playback.model.node_ids)
+        is_within_node = any(
+            max(math.dist(centre, start), math.dist(centre, end)) <= ring.timer_arc_radius
+            for centre in ring.centres.values()
+        )
+        if not is_within_node and math.dist(start, end) > NODE_CLICK_TOLERANCE_PX:
             self._pending_click = None
 
     def _on_click(self, event: PointerPressed) -> None:
