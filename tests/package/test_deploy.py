@@ -26,6 +26,11 @@ def test_systemd_unit_passes_verification(tmp_path: Path, name: str) -> None:
     assert [line for line in process.stderr.splitlines() if unit.name in line] == []
 
 
+@pytest.mark.parametrize("name", ["glassraft@.service", "glassraft-worker.service"])
+def test_unit_keeps_its_state_directory_private(name: str) -> None:
+    assert "StateDirectoryMode=0700" in (DEPLOY / name).read_text(encoding="utf-8").splitlines()
+
+
 def test_worker_unit_keeps_grace_period_and_survives_killed_job_process() -> None:
     text = (DEPLOY / "glassraft-worker.service").read_text(encoding="utf-8")
     settings = dict(re.findall(r"^(\w+)=(.*)", text, re.MULTILINE))
