@@ -73,7 +73,10 @@ class SteppedWorker:
     def start(self, *jobs, **response):
         attempts = self.grant(*jobs, **response)
         for attempt in attempts:
-            assert self.prepare(attempt) == [True]
+            self.step(events.Prepared(attempt))
+            if attempt.is_lease_in_doubt:  # The test has left the claim unanswered for a long time.
+                self.renew()
+            assert self.pop_answers() == [True]
         return attempts
 
     def end(self, attempt, done=SUCCESS, progress=None):

@@ -34,7 +34,7 @@ class State(StrEnum):
     ASSIGNED = auto()
     """It has a slot, and waits for a thread or a process."""
     READY = auto()
-    """The executor can call the task. A last attempt or a suspect job waits here until its start is on record."""
+    """The executor can call the task. If `must_record_start` is true, the job waits here for a lease renewal."""
     RUNNING = auto()
     """The executor has permission to call the task."""
     CLEANING_UP = auto()
@@ -107,11 +107,14 @@ class Attempt:
         lease_s: float,
         round_trip_s: float = 0.0,
         *,
+        long_poll_s: float = 0.0,
         supports_start: bool = False,
     ) -> None:
         """Track a claimed job.
 
-        `lease_s` applies if the job specifies no lease. `round_trip_s` is the duration of the claim.
+        `lease_s` applies if the job specifies no lease. `round_trip_s` is the duration of the claim, which may have
+        waited for a job for up to `long_poll_s`.
+
         `supports_start` is the attribute of `ClaimedJobs`: the cluster accepts run times and reports of lost jobs.
         """
         self.job = job
@@ -129,6 +132,8 @@ class Attempt:
         job_lease_s = lease_s if job.get("lease_ms") is None else job["lease_ms"] / 1_000
         self.renewal_interval_s: float = min(job_lease_s / 3, MAX_LEASE_RENEWAL_INTERVAL_S)
         self.renewed_at = now
+        self.is_lease_in_doubt = round_trip_s > long_poll_s + self.renewal_interval_s
+        """Whether the claim arrived so late that the lease may have expired, and no renewal has succeeded since."""
         self.timeout_s: float = math.inf if job["timeout_ms"] is None else job["timeout_ms"] / 1_000
         self.started_at = math.inf
         self.kill_at = math.inf
@@ -160,7 +165,12 @@ class Attempt:
 
     @property
     def must_record_start(self) -> bool:
-        """Whether the lease must be extended before the task is called, because the job may not run uncounted."""
+        """Whether the lease must be extended before the task is called.
+
+        A last attempt or a suspect job must not run uncounted. After a late claim, another worker may have the job.
+        """
+        if self.is_lease_in_doubt:
+            return True
         return (self.is_final_attempt or self.is_suspect) and not self.is_start_recorded
 
     @property

@@ -144,7 +144,14 @@ class Claims:
         self._has_backlog = len(event.jobs) >= self.in_flight.count
         self._last_refill_size = max(0, len(event.jobs) - self.in_flight.count)
         self._latest_claimed = [
-            Attempt(job, now, self._settings.lease_s, now - self._sent_at, supports_start=event.supports_start)
+            Attempt(
+                job,
+                now,
+                self._settings.lease_s,
+                now - self._sent_at,
+                long_poll_s=self.in_flight.wait_s,
+                supports_start=event.supports_start,
+            )
             for job in event.jobs
         ]
         self.in_flight = None

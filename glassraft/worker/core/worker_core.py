@@ -296,6 +296,7 @@ class WorkerCore:
                 attempt.is_cancelled = True  # If the task ignores this, its lease expires soon.
                 self._notify_task(attempt, Signal.CANCEL)
             attempt.is_start_recorded = True
+            attempt.is_lease_in_doubt = False
             self._start(attempt)
         self._leases.send_if_due(self.slots.occupied)
 

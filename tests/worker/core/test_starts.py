@@ -35,6 +35,24 @@ def test_last_attempt_does_not_start_if_its_record_is_rejected_or_late(delay_s, 
     assert (worker.pop_answers(), worker.endings()) == ([False], ["j1 NEVER_STARTED"])
 
 
+@pytest.mark.parametrize("job", [PLAIN, {**ONE_ATTEMPT, "started": True}])
+@pytest.mark.parametrize(("response", "may_start"), [(OK, True), (STALE, False)])
+def test_job_of_a_late_claim_starts_only_if_its_lease_can_be_renewed(job, response, may_start):
+    worker = SteppedWorker()
+    worker.now += 13
+    assert worker.prepare(*worker.grant(job)) == []
+    worker.renew(response)
+    assert worker.pop_answers() == [may_start]
+    assert not worker.renew()
+
+
+@pytest.mark.parametrize(("delay_s", "answers"), [(0.9, [True]), (1.1, [])])
+def test_claim_is_late_after_its_wait_and_the_renewal_interval_of_the_job(delay_s, answers):
+    worker = SteppedWorker()
+    worker.now += worker.claim.wait_s + delay_s
+    assert worker.prepare(*worker.grant({"lease_ms": 3_000})) == answers
+
+
 def test_cancellation_and_shutdown_that_precede_the_start_are_delivered_with_it():
     worker = SteppedWorker()
     worker.prepare(*worker.grant(ONE_ATTEMPT))
