@@ -4,13 +4,12 @@ This module does the I/O and leader_search.py makes the decisions. The caller is
 sessions that make retries idempotent.
 """
 
-import contextlib
 import math
 import random
 import threading
 import time
 import weakref
-from collections.abc import Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextvars import ContextVar
 from functools import partial
 from typing import Any
@@ -18,7 +17,7 @@ from typing import Any
 from glassraft.errors import ConfigError, GlassraftError
 from glassraft.rpc.client import Connection, ConnectionFailed, KeepWaitingPolicy, call_once
 from glassraft.rpc.client_credentials import NO_CREDENTIALS, ClientCredentials
-from glassraft.rpc.leader_search import KnownNodes, LeaderSearch
+from glassraft.rpc.leader_search import KnownNodes, LeaderSearch, is_leader_timeout
 from glassraft.rpc.xmlrpc_faults import Fault
 from glassraft.util.at_fork import init_now_and_after_fork
 from glassraft.util.thread_local import ThreadLocalValue
@@ -41,6 +40,9 @@ CHECK_FOR_NEW_LEADER_AFTER_S = 0.7
 LEADER_CHECK_INTERVAL_S = 0.1
 LEADER_CHECK_TIMEOUT_S = 0.25
 
+DISTANT_PING_TIMEOUT_S = 1.0
+"""Seconds for a Ping after an attempt has timed out. It allows three round trips of 300 ms: TCP, TLS and the call."""
+
 MEMBER_REFRESH_INTERVAL_S = 10.0
 """Seconds between an active client's requests for the current member list."""
 
@@ -49,6 +51,13 @@ WAIT_INDEX_BY_LONG_POLL = {"Take": 7, "Wait": 1}
 
 timeout_cap_s_var = ContextVar("timeout cap", default=math.inf)
 """A limit on the timeout of the calls in this context until one succeeds. `AsyncJobQueue` sets it."""
+
+is_worker_claim_var = ContextVar("is worker claim", default=False)
+"""Whether a Take in this context comes from a `Worker`.
+
+Such a call outlasts its timeout while data keeps moving, because abandoning the response can cost its jobs an attempt.
+The first one also fetches the members, so that the worker survives the loss of the only node that it was given.
+"""
 
 
 class LeaderClient:
@@ -70,6 +79,7 @@ class LeaderClient:
         self.timeout_s = timeout_s
         self.try_timeout_s = try_timeout_s
         self._refresh_members_at = time.monotonic() + MEMBER_REFRESH_INTERVAL_S
+        self._has_requested_members = False
         self._close_count = 0
         init_now_and_after_fork(self)
 
@@ -93,6 +103,9 @@ class LeaderClient:
         """
         limit_s = min(self.timeout_s if timeout_s is None else timeout_s, timeout_cap_s_var.get())
         close_count = self._close_count
+        is_worker_claim = method == "Take" and is_worker_claim_var.get()
+        if is_worker_claim and not self._has_requested_members:
+            self.refresh_members(self.known_nodes.leader or 0)
         started_at = time.monotonic()
         deadline = started_at + limit_s + wait_s
         search = LeaderSearch(
@@ -115,71 +128,126 @@ class LeaderClient:
             remaining_s = search.deadline - now
             try_timeout_s = timeouts_of_slow_leaders_s.get(node, self.try_timeout_s)
             attempt_timeout_s = min(max(remaining_s, MIN_ATTEMPT_TIMEOUT_S), try_timeout_s + wait_s)
+            max_duration_s = math.inf if is_worker_claim else remaining_s
+            silence = self._watch_for_new_leader(node, CHECK_FOR_NEW_LEADER_AFTER_S + block_s, search.deadline)
             try:
-                delay_s = CHECK_FOR_NEW_LEADER_AFTER_S + block_s
-                silence = KeepWaitingPolicy(delay_s, LEADER_CHECK_INTERVAL_S, partial(self._is_still_leader, node))
                 value = self.connection(node).call(
-                    method, *params, timeout_s=attempt_timeout_s, max_duration_s=remaining_s, silence=silence
+                    method, *params, timeout_s=attempt_timeout_s, max_duration_s=max_duration_s, silence=silence
                 )
             except ConnectionFailed as failure:
-                failed_at, sent, timed_out = time.monotonic(), failure.sent, failure.timed_out
-                has_attempt_expired = sent and timed_out and now + attempt_timeout_s <= failed_at < search.deadline
-                if has_attempt_expired and self._is_slow_leader(node):
-                    timeouts_of_slow_leaders_s[node] = 2 * try_timeout_s
-                    search.on_slow_leader(node, str(failure))
-                else:
-                    search.on_no_response(
-                        node, failed_at, str(failure), sent=sent, timed_out=timed_out, is_refused=failure.is_refused
-                    )
+                leader = self._record_failure(search, node, failure, expires_at=now + attempt_timeout_s)
+                if leader is not None:
+                    timeouts_of_slow_leaders_s[leader] = 2 * try_timeout_s
             except Fault as fault:
-                if self._may_be_wrong_node(node, fault):
-                    self.connection(node).close()  # The next connection resolves the name again.
-                search.on_fault(node, time.monotonic(), _add_node_upgrade_hint(fault, method))
+                self._record_fault(search, node, _add_node_upgrade_hint(fault, method))
             else:
                 search.on_success(node)
                 timeout_cap_s_var.set(math.inf)
-                if time.monotonic() >= self._refresh_members_at:
-                    self.refresh_members(node)
+                if self._refresh_members_at <= time.monotonic() < search.deadline:
+                    self.refresh_members(node, search.deadline)
                 return value
         raise search.diagnose_failure(self._is_node_responding)
+
+    def _record_fault(self, search: LeaderSearch, node: int, fault: Fault) -> None:
+        """Record a node's fault, or raise an error if the call must not be retried."""
+        if self._may_be_wrong_node(node, fault):
+            self.connection(node).close()  # The next connection resolves the name again.
+        search.on_fault(node, time.monotonic(), fault)
+        if is_leader_timeout(fault):
+            reply = self._ping(node, DISTANT_PING_TIMEOUT_S, search.deadline)
+            if reply and self._is_replaced(node, reply.get("term", 0), search.deadline):
+                search.on_leader_replaced(node, time.monotonic())
 
     def _may_be_wrong_node(self, node: int, fault: Fault) -> bool:
         """Return True if a fault suggests that a node's name resolved to an old address, which another node now has."""
         redirects_to_itself = fault.name == "not_leader" and self.known_nodes.find_hinted_leader(fault) == node
         return redirects_to_itself or fault.name == "unauthorised"
 
-    def _is_slow_leader(self, node: int) -> bool:
-        """Return True if a node on which a call has timed out is running, and is still the leader."""
-        if not self._is_still_leader(node):
-            return False
-        try:
-            reply = self.connection(node).call("Ping", timeout_s=LEADER_CHECK_TIMEOUT_S)
-        except GlassraftError:
-            return False
-        return bool(reply.get("role") == "leader")
+    def _record_failure(
+        self, search: LeaderSearch, node: int, failure: ConnectionFailed, expires_at: float
+    ) -> int | None:
+        """Record an attempt that got no response. If it ran out of time, return the leader to retry, if any."""
+        has_expired = failure.sent and failure.timed_out and expires_at <= time.monotonic() < search.deadline
+        leader = self._find_running_leader(node, search.deadline) if has_expired else None
+        if leader == node:
+            search.on_slow_leader(node, str(failure))
+            return leader
+        now = time.monotonic()
+        search.on_no_response(
+            node, now, str(failure), sent=failure.sent, timed_out=failure.timed_out, is_refused=failure.is_refused
+        )
+        if leader is not None:
+            search.on_leader_found(leader)
+        return leader
 
-    def _is_still_leader(self, silent_node: int) -> bool:
+    def _find_running_leader(self, silent_node: int, deadline: float) -> int | None:
+        """Return the leader after a call to `silent_node` has timed out, or None if Pings do not find it.
+
+        A node that misses a short Ping is paused or distant. It gets a longer one only if no other node is the leader.
+        """
+        if reply := self._ping(silent_node, LEADER_CHECK_TIMEOUT_S, deadline):
+            if reply.get("role") != "leader" or self._is_replaced(silent_node, reply.get("term", 0), deadline):
+                return None
+            return silent_node
+        highest_term = 0
+        for node, reply in self._ping_others(silent_node, DISTANT_PING_TIMEOUT_S, deadline):
+            if _is_current_leader(reply, highest_term):
+                return node
+            highest_term = max(highest_term, reply.get("term", 0))
+            self.known_nodes.add_addresses(reply.get("nodes"))  # The client may lack the new leader's address.
+        ping_deadline = min(deadline, time.monotonic() + DISTANT_PING_TIMEOUT_S)
+        silence = self._watch_for_new_leader(silent_node, LEADER_CHECK_INTERVAL_S, ping_deadline)
+        reply = self._ping(silent_node, DISTANT_PING_TIMEOUT_S, deadline, silence)
+        return silent_node if _is_current_leader(reply, highest_term) else None
+
+    def _is_replaced(self, leader: int, term: int, deadline: float) -> bool:
+        """Return True if another node knows a leader of a later term. A leader whose disk hangs cannot notice that."""
+        replies = self._ping_others(leader, DISTANT_PING_TIMEOUT_S, deadline)
+        return any(reply.get("term", 0) > term for _, reply in replies)
+
+    def _watch_for_new_leader(self, node: int, delay_s: float, deadline: float) -> KeepWaitingPolicy:
+        """Return a policy that abandons a call to a silent node as soon as another node is the leader."""
+        return KeepWaitingPolicy(delay_s, LEADER_CHECK_INTERVAL_S, partial(self._is_still_leader, node, deadline))
+
+    def _is_still_leader(self, silent_node: int, deadline: float) -> bool:
         """Ping the other nodes, and return False if one of them is the leader of the highest term that they report."""
-        highest_term, has_leader = 0, False
-        for node in range(len(self.known_nodes.nodes)):
+        replies = [reply for _, reply in self._ping_others(silent_node, LEADER_CHECK_TIMEOUT_S, deadline)]
+        highest_term = max((reply.get("term", 0) for reply in replies), default=0)
+        return not any(_is_current_leader(reply, highest_term) for reply in replies)
+
+    def _ping_others(
+        self, silent_node: int, timeout_s: float, deadline: float
+    ) -> Iterator[tuple[int, Mapping[str, Any]]]:
+        """Yield each other node that knows a leader, with its reply. This includes nodes that are added meanwhile.
+
+        The Pings use at most half of the time until `deadline`, which leaves the rest for the leader's response.
+        """
+        halfway = (time.monotonic() + deadline) / 2
+        for node, _ in enumerate(self.known_nodes.nodes):
             if node == silent_node:
                 continue
-            with contextlib.suppress(GlassraftError):
-                reply = self.connection(node).call("Ping", timeout_s=LEADER_CHECK_TIMEOUT_S)
-                if reply.get("leader_id") == 0:
-                    continue  # Without PreVote, a partitioned node has the highest term.
-                term, is_leader = reply.get("term", 0), reply.get("role") == "leader"
-                has_leader = is_leader if term > highest_term else has_leader or (is_leader and term == highest_term)
-                highest_term = max(highest_term, term)
-        return not has_leader
+            reply = self._ping(node, timeout_s, halfway)
+            if reply and reply.get("leader_id") != 0:  # Without PreVote, a partitioned node has the highest term.
+                yield node, reply
 
-    def refresh_members(self, node: int = 0) -> None:
+    def _ping(
+        self, node: int, timeout_s: float, deadline: float, silence: KeepWaitingPolicy | None = None
+    ) -> Mapping[str, Any]:
+        """Return a node's reply to Ping, or an empty mapping if none arrives within `timeout_s` and by `deadline`."""
+        timeout_s = min(timeout_s, deadline - time.monotonic())
+        if timeout_s <= 0:
+            return {}
+        try:
+            reply: Mapping[str, Any] = self.connection(node).call("Ping", timeout_s=timeout_s, silence=silence)
+        except GlassraftError:
+            return {}
+        return reply
+
+    def refresh_members(self, node: int = 0, deadline: float = math.inf) -> None:
         """Fetch the current member list from a node, since all initially known nodes may eventually be replaced."""
+        self._has_requested_members = True
         self._refresh_members_at = time.monotonic() + MEMBER_REFRESH_INTERVAL_S
-        with contextlib.suppress(GlassraftError):
-            self.known_nodes.add_addresses(
-                self.connection(node).call("Ping", timeout_s=LIVENESS_CHECK_TIMEOUT_S).get("nodes")
-            )
+        self.known_nodes.add_addresses(self._ping(node, LIVENESS_CHECK_TIMEOUT_S, deadline).get("nodes"))
 
     def _is_node_responding(self, node: int) -> bool:
         address = self.known_nodes.nodes[node]
@@ -208,6 +276,11 @@ class LeaderClient:
             all_connections = list(self._all_connections)
         for connections in all_connections:
             connections.close()
+
+
+def _is_current_leader(reply: Mapping[str, Any], highest_term: int) -> bool:
+    """Return True if a reply to Ping comes from the leader of `highest_term` or of a later term."""
+    return bool(reply.get("role") == "leader" and reply.get("term", 0) >= highest_term)
 
 
 def _replace_wait(method: str, params: tuple[Any, ...], wait_s: float) -> tuple[Any, ...]:

@@ -50,6 +50,11 @@ FAULTS_AMBIGUOUS_AFTER_RETRY = frozenset(
 """Faults that reject a retried call but leave open whether an earlier, unanswered try took effect."""
 
 
+def is_leader_timeout(fault: Fault) -> bool:
+    """Return True if a fault comes from a node that considers itself the leader, and still waits for a majority."""
+    return fault.name in LEADER_TIMEOUT_FAULTS and "needed" in fault.detail
+
+
 class ClusterBusy(NoQuorum):
     """A node is running but had no room for the call, which had no effect. A wait for jobs outlasts this error."""
 
@@ -197,6 +202,16 @@ class LeaderSearch:
         self._known_nodes.has_responded = True
         self._known_nodes.leader = self._preferred_node = node
 
+    def on_leader_found(self, node: int) -> None:
+        """Try a node next, because it has answered a Ping as the leader."""
+        self._preferred_node = node
+
+    def on_leader_replaced(self, node: int, now: float) -> None:
+        """Leave a node that seemed to be a slow leader, because another node knows a leader of a later term."""
+        self._known_nodes.avoid_until[node] = now + SILENT_NODE_COOLDOWN_S
+        self._preferred_node = None
+        self._forget_leader(node)
+
     def on_no_response(
         self, node: int, now: float, reason: str, *, sent: bool, timed_out: bool, is_refused: bool = True
     ) -> None:
@@ -244,7 +259,7 @@ class LeaderSearch:
             self._known_nodes.leader = self._preferred_node = node
             return
         self._record_membership(node, fault.detail)
-        if fault.name in LEADER_TIMEOUT_FAULTS and "needed" in fault.detail:
+        if is_leader_timeout(fault):
             return self.on_slow_leader(node, fault.message)
         if fault.name in UNKNOWN_OUTCOME_FAULTS:
             self.in_doubt = self.in_doubt or self._is_write

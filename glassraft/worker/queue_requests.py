@@ -11,6 +11,7 @@ from typing import Any
 from glassraft.api_types import UnknownTaskAdvice
 from glassraft.client.outcome_sending import accepts, options_for_take, send_outcomes
 from glassraft.errors import GlassraftError
+from glassraft.rpc.leader_client import is_worker_claim_var
 from glassraft.rpc.xmlrpc_faults import Fault
 from glassraft.tasks.registry import Task
 from glassraft.worker.core import actions, events
@@ -50,7 +51,11 @@ class QueueRequests:
             options |= {"prefetch": claim.prefetch, "prefetch_bytes": MAX_PREFETCH_BYTES_PER_CLAIM}
         if claim.start:
             options |= {"start": True, **options_for_take(self._queue, claim.completions)}
-        jobs = self._queue.take(self._name, self._queues, claim.count, **options)
+        token = is_worker_claim_var.set(True)
+        try:
+            jobs = self._queue.take(self._name, self._queues, claim.count, **options)
+        finally:
+            is_worker_claim_var.reset(token)
         supports_start = self._client_supports_start and getattr(jobs, "supports_start", False)
         return events.Claimed(jobs, getattr(jobs, "completed", ()), supports_start, getattr(jobs, "is_quiet", False))
 

@@ -1,23 +1,30 @@
 """Tests of `LeaderClient`: finding and following the leader, retries, and errors from a leaderless cluster."""
 
 import contextlib
+import math
 import os
 import socket
 import threading
 import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 from types import SimpleNamespace
 from typing import Any
 
 import pytest
 
+from glassraft import JobQueue
 from glassraft.errors import ConfigError, NoCluster, NoQuorum, OutcomeUnknown
 from glassraft.rpc import leader_client
+from glassraft.rpc.client import ConnectionFailed
 from glassraft.rpc.client_credentials import ClientCredentials
 from glassraft.rpc.leader_client import LeaderClient
 from glassraft.rpc.server import RpcServer
 from glassraft.rpc.xmlrpc_faults import Fault
+from glassraft.worker.core.actions import SendClaim
+from glassraft.worker.core.settings import WorkerSettings
+from glassraft.worker.queue_requests import QueueRequests
 from tests.support.forks import run_in_fork
 from tests.support.live_cluster import eventually
 
@@ -406,6 +413,135 @@ def test_client_does_not_abandon_slow_leader_for_deposed_one(
     assert client.call("Act") == "late"
     assert nodes.called == [0]
     client.close()
+
+
+LEADER = {"role": "leader", "term": 2, "leader_id": 1}
+FOLLOWER = {**LEADER, "role": "follower"}
+NEW_LEADER = {"role": "leader", "term": 3, "leader_id": 3}
+NEW_FOLLOWER = {**NEW_LEADER, "role": "follower"}
+PARTITIONED = {"role": "candidate", "term": 9, "leader_id": 0}
+
+
+class SimulatedNodes:
+    """Three nodes that respond in simulated time. The client starts at node 0, which was or is the leader."""
+
+    def __init__(self) -> None:
+        self.now = 0.0
+        self.addresses = [("127.0.0.1", port) for port in (1, 2, 3)]
+        self.replies = [LEADER, FOLLOWER, FOLLOWER]
+        self.ping_s = [0.0, 0.0, 0.0]
+        self.act_s = [math.inf, 0.0, 0.0]
+        self.faults: list[Fault] = []
+        """The faults with which node 0 responds before it succeeds."""
+        self.called: list[int] = []
+
+    def act(self, known: int = 3, timeout_s: float = 15.0) -> int:
+        """Make a call with a client that has the first `known` addresses, and return the node that served it."""
+        client = LeaderClient(self.addresses[:known], timeout_s=timeout_s)
+        client.known_nodes.leader = 0
+        return int(client.call("Act"))
+
+    def sleep(self, seconds: float) -> None:
+        self.now += seconds
+
+    def call(self, node: int, method: str, *, timeout_s: float, **_: Any) -> Any:
+        if method == "Act":
+            self.called.append(node)
+        duration_s = self.ping_s[node] if method == "Ping" else self.act_s[node]
+        self.sleep(min(duration_s, timeout_s))
+        if duration_s > timeout_s:
+            raise ConnectionFailed("timed out", sent=True, timed_out=True)
+        if method == "Ping":
+            return {**self.replies[node], "nodes": self.addresses}
+        if node == 0 and self.faults:
+            raise self.faults.pop()
+        if self.replies[node]["role"] != "leader":
+            raise Fault.named("not_leader", "n is not the leader", {"nodes": self.addresses})
+        return node
+
+
+@pytest.fixture
+def simulated(monkeypatch: pytest.MonkeyPatch) -> SimulatedNodes:
+    nodes = SimulatedNodes()
+    monkeypatch.setattr(leader_client, "time", SimpleNamespace(monotonic=lambda: nodes.now, sleep=nodes.sleep))
+    monkeypatch.setattr(leader_client, "call_once", lambda *_, **__: None)
+    monkeypatch.setattr(LeaderClient, "connection", lambda _, node: SimpleNamespace(call=partial(nodes.call, node)))
+    return nodes
+
+
+@pytest.mark.parametrize("known", [2, 3])
+@pytest.mark.parametrize("ping_s", [[0, 0, 0], [0, 0.6, 0.6], [0.6, 0.6, 0.6]])
+def test_client_leaves_replaced_leader_that_still_answers_pings(
+    simulated: SimulatedNodes, known: int, ping_s: list[float]
+) -> None:
+    simulated.replies = [LEADER, NEW_FOLLOWER, NEW_LEADER]
+    simulated.ping_s = ping_s
+    assert simulated.act(known) == 2
+    assert simulated.called.count(0) == 1
+
+
+@pytest.mark.parametrize("ping_s", [[0, 0, 0], [0.6, 0, 0], [0.9, 0.9, 0.9], [0, 0, math.inf]])
+def test_client_waits_for_slow_leader_at_any_distance(simulated: SimulatedNodes, ping_s: list[float]) -> None:
+    simulated.replies = [LEADER, FOLLOWER, PARTITIONED]
+    simulated.ping_s = ping_s
+    simulated.act_s[0] = 4.0
+    assert simulated.act() == 0
+    assert simulated.called == [0, 0]
+
+
+def test_client_waits_for_distant_slow_leader_that_has_two_addresses(simulated: SimulatedNodes) -> None:
+    simulated.replies = [LEADER, FOLLOWER, LEADER]
+    simulated.ping_s = [0.6, 0.6, 0.6]
+    simulated.act_s = [4.0, 0.6, 4.0]
+    simulated.act()
+    assert len(simulated.called) == 2
+
+
+@pytest.mark.parametrize("known", [2, 3])
+def test_replaced_leader_that_is_paused_gets_only_a_short_ping(simulated: SimulatedNodes, known: int) -> None:
+    simulated.replies = [LEADER, NEW_FOLLOWER, NEW_LEADER]
+    simulated.ping_s[0] = math.inf
+    assert simulated.act(known) == 2
+    assert simulated.now <= leader_client.ATTEMPT_TIMEOUT_S + leader_client.LEADER_CHECK_TIMEOUT_S
+
+
+@pytest.mark.parametrize(("others", "leader"), [([NEW_FOLLOWER, NEW_LEADER], 2), ([FOLLOWER, PARTITIONED], 0)])
+def test_leader_that_reports_no_majority_is_left_only_if_it_was_replaced(
+    simulated: SimulatedNodes, others: list[dict[str, Any]], leader: int
+) -> None:
+    simulated.replies = [LEADER, *others]
+    simulated.act_s[0] = 2.0
+    simulated.faults = [Fault.named("no_quorum", "no majority", {"needed": 2})]
+    assert simulated.act(known=2) == leader
+
+
+@pytest.mark.parametrize("does_ping_fail", [False, True])
+def test_only_a_worker_fetches_the_members_early_and_only_once(
+    simulated: SimulatedNodes, monkeypatch: pytest.MonkeyPatch, does_ping_fail: bool
+) -> None:
+    methods = []
+
+    def call(node: int, method: str, *_: Any, **__: Any) -> dict[str, Any]:
+        methods.append(method)
+        if method == "Ping" and does_ping_fail:
+            raise ConnectionFailed("connection lost", sent=True)
+        return {"nodes": simulated.addresses} if method == "Ping" else {"jobs": "[]"}
+
+    monkeypatch.setattr(simulated, "call", call)
+    with JobQueue(simulated.addresses[:1]) as queue:
+        queue.take("w")
+        requests = QueueRequests(queue, ["default"], {}, WorkerSettings("w", (), 1), "threads")
+        for _ in range(2):
+            requests.claim(SendClaim(1, 0, 0.0, False, []), {})
+        assert methods == ["Take", "Ping", "Take", "Take"]
+        assert len(queue.nodes) == (1 if does_ping_fail else 3)
+
+
+def test_pings_end_at_the_deadline_of_the_call(simulated: SimulatedNodes) -> None:
+    simulated.ping_s = [math.inf] * 3
+    with pytest.raises(OutcomeUnknown):
+        simulated.act(timeout_s=3.0)
+    assert simulated.now == 3.0
 
 
 def test_silent_node_does_not_count_as_responding(nodes: FakeCluster) -> None:
