@@ -25,8 +25,8 @@ from glassraft.tasks.job_specs import duration_to_ms, has_dependencies_by_list_i
 def can_coalesce_submission(spec: Mapping[str, Any]) -> bool:
     """Return whether a job means the same in a list of unrelated jobs as it does alone.
 
-    A position in `after` would refer to another caller's job. Within one command, only the first job with a key
-    can replace its holder, and a rejected key conflict would reject the other jobs too.
+    A position in `after` would refer to another caller's job. A rejected key conflict, such as an attempt to replace
+    a job of another task, would reject the other jobs too.
     """
     return spec.get("on_conflict") in (None, "return") and not has_dependencies_by_list_index(spec)
 

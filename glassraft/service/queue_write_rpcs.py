@@ -156,7 +156,9 @@ class QueueWriteRpcHandlers:
 
         A `bad_argument` fault names the first invalid items. Returns `{"jobs": JSON list of ids, "index": int}`. If a
         key was held, `"how"` is a JSON list with `"new"`, `"existing"` or `"replaced"` for each job. Within one
-        command, the first job with a key wins, unless a later one is debounced.
+        command, the first job with a free key becomes its holder. A later job of the same task replaces the holder if
+        its `on_conflict` is `replace` or `debounce`. Before state machine version 10, `replace` has no effect on a job
+        that an earlier item of the command created or named.
         """
         arguments = self._validate_submission(parse_json_param(jobs, "jobs"), by_job, by_token)
         return self._propose_command("Submit", arguments, build_submit_many_response, session, number, low)

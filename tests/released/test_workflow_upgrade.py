@@ -1,7 +1,8 @@
-"""Workflows that fail and are retried across the upgrade from state machine version 8."""
+"""Jobs and workflows that are retried or replaced across the upgrades from state machine versions 8 and 9."""
 
 import random
 from contextlib import closing
+from uuid import uuid4
 
 import pytest
 
@@ -15,7 +16,8 @@ from tests.support.requirements import open_commit_or_skip
 
 pytestmark = pytest.mark.thorough
 
-RELEASE = "0738c962"
+RELEASE_WITH_VERSION_8 = "0738c962"
+RELEASE_WITH_VERSION_9 = "50353e12"
 
 
 def wait_for_latest_version(queue):
@@ -23,7 +25,7 @@ def wait_for_latest_version(queue):
 
 
 def test_last_step_of_stored_group_waits_for_both_dead_jobs(tmp_path):
-    config = load(extract(f"{RELEASE}.tar.xz", tmp_path) / "config.json")
+    config = load(extract(f"{RELEASE_WITH_VERSION_8}.tar.xz", tmp_path) / "config.json")
     with reserve_released_block(), closing(Cluster(config)) as cluster, JobQueue(config.path, timeout_s=60) as queue:
         cluster.start()
         wait_for_latest_version(queue)
@@ -56,7 +58,7 @@ def fail_and_retry_workflows(queue, rng):
 
 
 def test_digests_stay_equal_if_workflows_are_retried_throughout_rolling_upgrade(tmp_path, ports):
-    with open_commit_or_skip(RELEASE) as files:
+    with open_commit_or_skip(RELEASE_WITH_VERSION_8) as files:
         files.extractall(tmp_path / "release", filter="data")
     config = write_config(tmp_path / "cluster", ports.take(3))
     rng = random.Random(1)
@@ -71,4 +73,52 @@ def test_digests_stay_equal_if_workflows_are_retried_throughout_rolling_upgrade(
             cluster.restart(id)
         wait_for_latest_version(queue)
         fail_and_retry_workflows(queue, rng)
+        cluster.assert_converged_without_incident()
+
+
+def retry_failed_requests(queue):
+    """Retry a dead job by its error, and return the state of an unrelated job that was cancelled."""
+    name = uuid4().hex
+    failed = queue.submit("fetch", queue=name)
+    [claimed] = queue.take("w", queues=[name])
+    queue.fail(failed, claimed["token"], "RequestException: down", retry=False)
+    cancelled = queue.submit("refund", queue=name)
+    queue.cancel(cancelled)
+    listed = queue.list(queue=name, error="Request")["jobs"]
+    assert queue.retry_where(queue=name, error="Request").wait(60).changed == len(listed)
+    assert queue.get(failed)["state"] == "ready"
+    return queue.get(cancelled)["state"]
+
+
+def submit_corrected_prices(queue):
+    """Submit 10 and then 12 in one command, for a free key and for a held one, and return the stored prices."""
+    free_key = uuid4().hex
+    held_key = uuid4().hex
+    queue.submit("set_price", 8, key=held_key)
+    jobs = queue.submit_many(
+        {"task": "set_price", "args": [price], "key": key, "on_conflict": "replace"}
+        for price in (10, 12)
+        for key in (free_key, held_key)
+    )
+    return {queue.get(job)["args"][0] for job in jobs}
+
+
+def test_rules_for_bulk_retries_and_replacements_change_only_after_rolling_upgrade(tmp_path, ports):
+    with open_commit_or_skip(RELEASE_WITH_VERSION_9) as files:
+        files.extractall(tmp_path / "release", filter="data")
+    config = write_config(tmp_path / "cluster", ports.take(3))
+    with closing(MixedCluster(config, tmp_path / "release")) as cluster, JobQueue(config.path, timeout_s=60) as queue:
+        cluster.start()
+        for id in config.members():
+            assert retry_failed_requests(queue) == "ready"
+            assert submit_corrected_prices(queue) == {10}
+            cluster.assert_converged_without_incident()
+            cluster.supervisor.stop(id)
+            assert retry_failed_requests(queue) == "ready"
+            assert submit_corrected_prices(queue) == {10}
+            cluster.upgrade_at_next_start(id)
+            cluster.restart(id)
+        wait_for_latest_version(queue)
+        assert retry_failed_requests(queue) == "cancelled"
+        assert submit_corrected_prices(queue) == {12}
         cluster.assert_converged_without_incident()

@@ -7,11 +7,14 @@ import json
 import string
 from typing import Final
 
-from glassraft.jobqueue.machine.state_machine_versions import STATE_MACHINE_V9
+from glassraft.jobqueue.machine.state_machine_versions import STATE_MACHINE_V9, STATE_MACHINE_V10
 
-_DISPLAYED_ERROR_SQL: Final = """CASE
-    WHEN error = 'cancelled by hand' OR error GLOB '*: cancelled by hand'
-        THEN substr(error, 1, length(error) - length('by hand')) || 'on request'
+_ON_REQUEST: Final = "on request"
+_IS_CANCELLED_ON_REQUEST_SQL: Final = "error = 'cancelled by hand' OR error GLOB '*: cancelled by hand'"
+
+_DISPLAYED_ERROR_SQL: Final = f"""CASE
+    WHEN {_IS_CANCELLED_ON_REQUEST_SQL}
+        THEN substr(error, 1, length(error) - length('by hand')) || '{_ON_REQUEST}'
     WHEN error GLOB 'job *, which it comes after, is *'
         THEN 'its dependency, ' || replace(error, ', which it comes after, is ', ', is ')
     WHEN error GLOB 'a job of batch *, which it comes after, is *'
@@ -21,6 +24,9 @@ _DISPLAYED_ERROR_SQL: Final = """CASE
         THEN replace(error, 'in a row ran out first', 'in a row expired without being renewed')
 END"""
 """The displayed form of an error that the queue wrote, or NULL. It repeats wording.py, which any release may edit."""
+
+_OTHER_DISPLAYED_ERROR_SQL: Final = f"CASE WHEN NOT ({_IS_CANCELLED_ON_REQUEST_SQL}) THEN {_DISPLAYED_ERROR_SQL} END"
+"""The displayed form of an error, but NULL for "cancelled on request"."""
 
 _ARGUMENTS_SQL: Final = "lower(args || kwargs)"
 
@@ -42,7 +48,12 @@ _CONTAINS_OUTSIDE_ESCAPE_SQL: Final = (
 
 def build_error_condition(text: str, version: int) -> tuple[str, list[str]]:
     """Return the condition that the error in a row of `jobs` contains text, and its parameters."""
-    forms = ["error", _DISPLAYED_ERROR_SQL] if version >= STATE_MACHINE_V9 else ["error"]
+    forms = ["error"]
+    if version >= STATE_MACHINE_V10 and _is_proper_substring(text.lower(), _ON_REQUEST):
+        # A search for "Request" is meant for errors such as RequestException, and must not select cancelled jobs.
+        forms.append(_OTHER_DISPLAYED_ERROR_SQL)
+    elif version >= STATE_MACHINE_V9:
+        forms.append(_DISPLAYED_ERROR_SQL)
     contains = " OR ".join(f"{form} GLOB ?" for form in forms)
     return f"state != 'succeeded' AND ({contains})", [f"*{_to_glob(text)}*"] * len(forms)
 
@@ -60,6 +71,10 @@ def build_arguments_condition(text: str, version: int) -> tuple[str, list[str]]:
             alternatives.append(_CONTAINS_SQL)
             values.append(spelling)
     return f"EXISTS (SELECT 1 FROM arguments WHERE job = jobs.id AND ({' OR '.join(alternatives)}))", values
+
+
+def _is_proper_substring(text: str, phrase: str) -> bool:
+    return text in phrase and text != phrase
 
 
 def _to_glob(text: str) -> str:

@@ -85,5 +85,12 @@ STATE_MACHINE_V9: Final = 9
 - A text filter ignores parts of JSON escapes, and also matches errors as displayed (commands/text_conditions.py).
 """
 
-LATEST_STATE_MACHINE_VERSION: Final = STATE_MACHINE_V9
+STATE_MACHINE_V10: Final = 10
+"""State machine version 10, which differs from version 9 as follows:
+
+- An error filter that is only a part of "on request" does not match that phrase (commands/text_conditions.py).
+- A submitted item can replace a job that an earlier item of the same command created or named (jobs/submit.py).
+"""
+
+LATEST_STATE_MACHINE_VERSION: Final = STATE_MACHINE_V10
 """The highest state machine version that this release supports. A leader uses only what all members support."""

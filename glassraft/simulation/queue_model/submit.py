@@ -92,7 +92,7 @@ class JobSubmissionModel:
             elif _is_debounced(item):
                 at_ms = self._debounced_start_ms(item, self.jobs[holder].submitted_ms)
                 outcomes[offset] = self._replace_duplicate_job(self.jobs[holder], {**item, "at_ms": at_ms})
-            elif item.get("on_conflict") == "replace" and holder not in new_ids + holders[:offset]:
+            elif item.get("on_conflict") == "replace":
                 outcomes[offset] = self._replace_duplicate_job(self.jobs.get(holder), item)
             if outcomes[offset] == "existing":
                 is_finished = holder not in self.jobs or self.jobs[holder].is_finished
@@ -160,7 +160,7 @@ class JobSubmissionModel:
         return "not_found" if is_missing else ""
 
     def _replace_duplicate_job(self, holder: Job | None, item: SubmittedJobSpec) -> str:
-        if holder is None or holder.attempt or holder.is_finished:
+        if holder is None or holder.attempt or holder.is_finished or holder.task != item["task"]:
             return "existing"
         at_ms = item.get("at_ms") or None
         changes = {"at_ms": at_ms, "delay_ms": None if at_ms else item.get("delay_ms", 0)}

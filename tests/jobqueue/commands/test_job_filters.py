@@ -11,6 +11,7 @@ KEYS_BY_RELEASED_VERSION = {
     6: {"error_pattern"},
     7: set(),
     8: set(),
+    9: set(),
 }
 
 

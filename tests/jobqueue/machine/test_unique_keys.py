@@ -78,7 +78,48 @@ def test_purging_former_holder_does_not_release_key(queue: QueueDriver) -> None:
     assert submit_items(queue, {"key": "k"}) == {"jobs": [second], "how": ["existing"]}
 
 
-def test_first_item_wins_if_key_repeats_in_one_command(queue: QueueDriver) -> None:
+@pytest.mark.parametrize("is_held", [False, True])
+@pytest.mark.parametrize("first_policy", ["return", "replace", "debounce"])
+def test_last_replacement_wins_if_key_repeats_in_one_command(
+    queue: QueueDriver, first_policy: str, is_held: bool
+) -> None:
+    if is_held:
+        queue.submit("t", key="k", args=[0])
+    response = submit_items(
+        queue,
+        {"key": "k", "args": [1], "on_conflict": first_policy, "start_within_ms": 500},
+        {"key": "k", "args": [2], "on_conflict": "replace", "delay_ms": 100},
+        {"key": "k", "args": [3], "on_conflict": "replace", "delay_ms": 1_000, "priority": 5},
+        {"key": "k", "args": [4]},
+    )
+    [job] = set(response["jobs"])
+    assert response["how"][1:] == ["replaced", "replaced", "existing"]
+    queue.tick(999)
+    assert queue.state(job) == "scheduled"
+    queue.tick(1)
+    details = queue.get(job)
+    assert (details["state"], details["args"], details["priority"]) == ("ready", [3], 5)
+
+
+def test_replace_leaves_job_of_different_task_from_the_same_command_unchanged(queue: QueueDriver) -> None:
+    other_task = {"task": "remind", "key": "k", "args": [2], "on_conflict": "replace"}
+    response = submit_items(queue, {"key": "k", "args": [1]}, other_task)
+    [job] = set(response["jobs"])
+    assert (response["how"], queue.get(job)["args"]) == (["new", "existing"], [1])
+
+
+def test_job_replaced_in_the_same_command_keeps_its_dependencies(queue: QueueDriver) -> None:
+    correction = {"key": "k", "args": [2], "on_conflict": "replace"}
+    first, job, _ = submit_items(queue, {}, {"key": "k", "after": [0]}, correction)["jobs"]
+    details = queue.get(job)
+    assert (details["state"], details["after"], details["args"]) == ("waiting", [first], [2])
+    queue.complete(*queue.take_one())
+    queue.run_due_timers()
+    assert queue.state(job) == "ready"
+
+
+def test_first_item_wins_if_key_repeats_in_one_command_before_version_10(queue: QueueDriver) -> None:
+    queue.set_version(9)
     response = submit_items(queue, {"key": "k"}, {}, {"key": "k", "on_conflict": "replace", "priority": 5})
     first, other, again = response["jobs"]
     assert (first, response["how"]) == (again, ["new", "new", "existing"])

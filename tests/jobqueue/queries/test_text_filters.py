@@ -1,4 +1,4 @@
-"""Tests that text filters match what users see, and keep their earlier meaning before state machine version 9."""
+"""Tests that text filters match what users see, and keep their earlier meaning in older state machine versions."""
 
 import itertools
 
@@ -7,6 +7,7 @@ import pytest
 from glassraft.jobqueue import wording
 from glassraft.jobqueue.commands import commands
 from glassraft.jobqueue.machine.jobs import bulk_operations
+from glassraft.jobqueue.machine.state_machine_versions import LATEST_STATE_MACHINE_VERSION
 from tests.jobqueue.machine.test_bulk_operations import finish_bulk, get_progress, start_bulk
 from tests.jobqueue.queries.test_job_search import list_all
 from tests.support.queue_driver import QueueDriver
@@ -50,6 +51,29 @@ def test_error_of_a_task_does_not_match_wording_that_is_not_displayed(queue: Que
     assert list_all(queue, error="on request") == []
 
 
+@pytest.mark.parametrize("text", ["Request", "REQ", " request", "n request", "on reques", "on"])
+def test_part_of_on_request_matches_only_jobs_whose_stored_error_contains_it(queue: QueueDriver, text: str) -> None:
+    failed = queue.submit(max_attempts=1)
+    queue.fail(*queue.take_one(), "OSError: timeout on request 7")
+    queue.submit(max_attempts=1)
+    queue.fail(*queue.take_one(), "JobFailed: job a100 is cancelled: cancelled by hand")
+    cancelled = queue.submit()
+    queue.cancel(cancelled)
+    assert list_all(queue, error=text) == [failed]
+    assert finish_bulk(queue, start_bulk(queue, "Retry", error=text))["changed"] == 1
+    assert (queue.state(failed), queue.state(cancelled)) == ("ready", "cancelled")
+
+
+def test_part_of_on_request_matches_other_displayed_errors(queue: QueueDriver) -> None:
+    batch = queue.execute("OpenBatch", commands.check_open_job_batch_command("night"))["batch"]
+    member = queue.submit(batch="night")
+    dependent = queue.submit(after=[batch])
+    queue.cancel(member)
+    queue.run_due_timers()
+    assert "on " not in queue.get(dependent)["error"]
+    assert list_all(queue, error="on ") == [dependent]
+
+
 def test_edited_wording_does_not_change_a_bulk_operation(queue: QueueDriver, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(wording, "_REWORDINGS", [("by hand", "manually")])
     queue.cancel(queue.submit())
@@ -64,6 +88,10 @@ def test_edited_wording_does_not_change_a_bulk_operation(queue: QueueDriver, mon
         (9, {"arguments": "2026"}, 0),
         (8, {"error": "on request"}, 0),
         (9, {"error": "on request"}, 20),
+        (9, {"error": "Request"}, 20),
+        (10, {"error": "Request"}, 0),
+        (10, {"error": "On Request"}, 20),
+        (10, {"error": "cancelled on"}, 20),
     ],
 )
 def test_bulk_operation_keeps_the_meaning_that_list_had_at_its_start(
@@ -75,5 +103,5 @@ def test_bulk_operation_keeps_the_meaning_that_list_had_at_its_start(
     assert len(list_all(queue, **wanted)) == matches
     operation = start_bulk(queue, "Purge", **wanted)
     assert not get_progress(queue, operation)["is_done"]
-    queue.set_version(9)
+    queue.set_version(LATEST_STATE_MACHINE_VERSION)
     assert finish_bulk(queue, operation)["changed"] == matches

@@ -14,7 +14,7 @@ from glassraft.jobqueue.commands.job_options import DEFAULT_QUEUE, is_debounced
 from glassraft.jobqueue.machine.jobs import debounce, unique_keys
 from glassraft.jobqueue.machine.jobs.edit_queued_job import JobChanges, apply_changes, change_deadline
 from glassraft.jobqueue.machine.rejections import reject_command
-from glassraft.jobqueue.machine.state_machine_versions import STATE_MACHINE_V3
+from glassraft.jobqueue.machine.state_machine_versions import STATE_MACHINE_V3, STATE_MACHINE_V10
 from glassraft.jobqueue.machine.store import Job, Rejection, Store
 from glassraft.jobqueue.machine.workflows import dependencies, dependency_cycles, job_batches
 from glassraft.jobqueue.machine.workflows.dependencies import DependencyLookup, NewJobDependencies
@@ -302,9 +302,10 @@ def _resolve_duplicate_jobs(
     outcomes = []
     seen = set()
     for position, (item, job_id) in enumerate(zip(items, job_ids, strict=True)):
+        may_replace = store.is_version_at_least(STATE_MACHINE_V10) or job_id not in seen
         if job_id == first_id + position:
             outcomes.append("new")
-        elif is_debounced(item) or (item.get("on_conflict") == "replace" and job_id not in seen):
+        elif is_debounced(item) or (item.get("on_conflict") == "replace" and may_replace):
             outcomes.append(_replace_duplicate_job(store, job_id, item))
         else:
             outcomes.append("existing")
@@ -326,7 +327,7 @@ def _find_replaceable_job(store: Store, holder: int, item: SubmittedJobSpec) -> 
 def _replace_duplicate_job(store: Store, holder: int, item: SubmittedJobSpec) -> str:
     """Overwrite a job with its duplicate's options if that is allowed, and return "replaced" or "existing"."""
     job = _find_replaceable_job(store, holder, item)
-    if job is None:
+    if job is None or job.task != item["task"]:  # The tasks can differ only if this command created the holder.
         return "existing"
     args, kwargs = item.get("args", "[]"), item.get("kwargs", "{}")
     at_ms = debounce.start_time_ms(store, item, holder) if is_debounced(item) else item.get("at_ms") or None
