@@ -7,7 +7,6 @@ run tasks through `run_task` or `run_task_async`.
 import inspect
 import logging
 import os
-import pickle
 import sys
 import time
 import traceback
@@ -31,6 +30,7 @@ from glassraft.tasks.exception_groups import (
 from glassraft.tasks.hook_context import HookContext
 from glassraft.tasks.hooks import NO_HOOKS, JobLifecycleHooks, has_awaited_process_hook
 from glassraft.tasks.outcomes import Cancel, GiveUp, JobTimedOut, Snooze
+from glassraft.tasks.portable_specs import make_portable
 from glassraft.tasks.registry import TASKS, Task
 from glassraft.tasks.typed_calls import suggest_typed_task
 
@@ -143,16 +143,16 @@ def may_retry_after_timeout(name: str, done: AttemptOutcome) -> bool:
 
 
 def ensure_picklable(outcome: AttemptOutcome) -> AttemptOutcome:
-    """Return the outcome, or a permanent failure if its follow-up jobs cannot be pickled (a lambda, for example)."""
+    """Return the outcome with its follow-up jobs reduced to JSON values, or a permanent failure if one is invalid.
+
+    Call this after the hooks, which see a success in a thread too, where only the worker's client rejects the job.
+    """
     if not outcome.submit:
         return outcome
     try:
-        pickle.dumps(outcome.submit, pickle.HIGHEST_PROTOCOL)
-    except Exception as error:  # Custom pickling code can raise any exception.
-        return AttemptOutcome(
-            False, error=f"the jobs passed to submit_on_success cannot be pickled: {error}", retry=False
-        )
-    return outcome
+        return outcome._replace(submit=tuple(make_portable(spec) for spec in outcome.submit))
+    except Exception as error:  # The application's objects can raise any exception.
+        return AttemptOutcome(False, error=f"completion was rejected: {error}"[:MAX_ERROR_BYTES], retry=False)
 
 
 @contextmanager

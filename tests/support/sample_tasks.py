@@ -113,16 +113,6 @@ def hands_on(value: int) -> int:
 
 
 @task
-def hands_on_a_lambda() -> None:
-    current_job().submit_on_success("double", lambda: 1)
-
-
-@task
-async def hands_on_a_lambda_async() -> None:
-    current_job().submit_on_success("double", lambda: 1)
-
-
-@task
 def hands_on_to_nobody(gone: str) -> None:
     """Submit a follow-up job that depends on a job that does not exist."""
     current_job().submit_on_success("double", 1, after=[gone])

@@ -5,7 +5,7 @@ import logging
 import multiprocessing
 import sys
 from collections.abc import Callable, Iterator
-from concurrent.futures import Executor, ProcessPoolExecutor
+from concurrent.futures import Executor
 from contextlib import ExitStack, closing
 from pathlib import Path
 from typing import Any
@@ -118,20 +118,6 @@ def test_segfault_fails_only_its_own_job(queue: InMemoryQueue, start: StartWorke
     start("processes", slots=1)
     assert "(SIGSEGV)" in queue.wait_until_finished(crash)["error"]
     assert queue.wait_until_finished(queue.submit("double", 4))["result"] == 8
-
-
-@pytest.mark.parametrize("task", ["hands_on_a_lambda", "hands_on_a_lambda_async"])
-@pytest.mark.parametrize("is_own", [False, True])
-def test_unpicklable_follow_up_job_fails_job_without_retry(
-    queue: InMemoryQueue, start: StartWorker, task: str, is_own: bool
-) -> None:
-    """It must not be reported as a crash, and an async job must not stay running forever."""
-    job = queue.submit(task, backoff=NO_BACKOFF)
-    with ProcessPoolExecutor(1, multiprocessing.get_context("spawn")) as pool:
-        start(pool if is_own else "processes")
-        info = queue.wait_until_finished(job)
-    assert (info["state"], info["attempt"]) == ("dead", 1)
-    assert info["error"].startswith("the jobs passed to submit_on_success cannot be pickled: Can't pickle")
 
 
 @pytest.mark.skipif(sys.platform == "win32", reason="Windows has no fork")
@@ -258,12 +244,17 @@ from glassraft.worker import Worker
 from tests.support import sample_tasks
 from tests.support.dask_clusters import local_dask_cluster
 from tests.support.workers import running_workers
+from tests.worker import follow_up_tasks
 
 if __name__ == "__main__":
     known = {each.name: each for each in (sample_tasks.double, sample_tasks.crashes_after_noting)}
+    known["submits_follow_up"] = follow_up_tasks.submits_follow_up
     with local_dask_cluster(workers=2) as address, JobQueue.embedded() as queue:
         with running_workers(Worker(queue, known, slots=2, executor=address)):
             print("doubled", queue.submit("double", 4).result())
+            parents = [queue.submit("submits_follow_up", case) for case in ("defaults", "subclass", "unloadable")]
+            queue.wait(parents)
+            print(*(parent.state for parent in parents))
             crash = queue.submit("crashes_after_noting", "notes", max_attempts=2, backoff={"delays": [0]})
             crash.wait()
             print(crash.refresh()["error"])
@@ -275,8 +266,10 @@ if __name__ == "__main__":
 @pytest.mark.skipif(not has_dask, reason="Dask is not installed: pip install 'dask[distributed]'")
 def test_jobs_run_on_dask_cluster(tmp_path: Path) -> None:
     """Runs in a subprocess, because Dask leaks threads. A task that crashes must be called once per attempt."""
+    pytest.importorskip("pydantic")
     out, _ = run_script(DASK_SCRIPT.replace('"notes"', repr(str(tmp_path / "notes"))), tmp_path, DASK_SCRIPT_TIMEOUT_S)
-    doubled, error, calls = out.splitlines()
+    doubled, parents, error, calls = out.splitlines()
     assert doubled == "doubled 8"
+    assert parents == "succeeded succeeded dead"
     assert error.startswith("the job's process died")
     assert calls == "3 calls"  # two attempts, and the extra start after the loss of a shared process

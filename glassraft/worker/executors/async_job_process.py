@@ -36,7 +36,7 @@ from glassraft.worker.executors.child_processes import (
 from glassraft.worker.executors.event_loop import BlockedLoopReporter
 from glassraft.worker.executors.execution import Execution
 from glassraft.worker.executors.job_status_shared_memory import SharedJobState, allocate_job_states
-from glassraft.worker.executors.request_pipe import RequestPipe
+from glassraft.worker.executors.request_pipe import RequestPipe, UndecodableMessage, decode_message
 from glassraft.worker.queue_client_interface import LOGGER
 
 
@@ -131,11 +131,11 @@ class AsyncJobProcess:
     # Called in the reader thread
 
     def read_messages(self) -> None:
-        """Handle the process's messages, and then its exit."""
+        """Handle the process's messages, and then its exit. A message that cannot be decoded counts as a crash."""
         pipe = RequestPipe(self._connection)  # only for its fast wait, because the two ends do not take turns
         try:
             while self._wait_for_message(pipe):
-                kind, run_id, value = pickle.loads(self._connection.recv_bytes())
+                kind, run_id, value = decode_message(self._connection.recv_bytes())
                 if kind == "blocking":
                     with self._lock:
                         attempts = {number: attempt for number, (attempt, _) in self._runs.items()}
@@ -150,6 +150,9 @@ class AsyncJobProcess:
                     self._close_if_drained()
                 else:
                     self._finish_attempt(run_id, value)
+        except UndecodableMessage as error:
+            LOGGER.warning("killing the process for async jobs: %s", error)
+            kill_process_group(self._process)
         except (EOFError, OSError):
             pass
         self._handle_exit()

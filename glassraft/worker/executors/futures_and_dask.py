@@ -63,10 +63,10 @@ def _run_job(runner_id: str, run_id: str, setup: JobProcessSetup, job: Mapping[s
     return invocation.run_task(job, channel, setup.hooks, prefers_own_loop=True)
 
 
-def _run_job_in_process_pool(
+def _run_job_in_other_process(
     runner_id: str, run_id: str, setup: JobProcessSetup, job: Mapping[str, Any]
 ) -> AttemptOutcome:
-    """Run a job in a `ProcessPoolExecutor`. Fail it permanently if its outcome is unpicklable, to avoid retries."""
+    """Run a job in an executor that may pickle its outcome."""
     return invocation.ensure_picklable(_run_job(runner_id, run_id, setup, job))
 
 
@@ -78,7 +78,7 @@ def _run_job_at_most_once(
         return AttemptOutcome(False, error=PROCESS_DIED_MESSAGE, is_lost=True)
     with _initialisation_lock:
         problem = "" if main is None else main.import_once()
-    done = _run_job(runner_id, run_id, setup, job)
+    done = _run_job_in_other_process(runner_id, run_id, setup, job)
     return done._replace(error=f"{done.error}: {problem}") if problem and done.is_unknown_task else done
 
 
@@ -93,8 +93,8 @@ class ConcurrentFuturesRunner:
 
         self._executor = executor
         self._job_function: Callable[..., AttemptOutcome] = _run_job
-        if isinstance(executor, ProcessPoolExecutor):
-            self._job_function = _run_job_in_process_pool
+        if not isinstance(executor, ThreadPoolExecutor):
+            self._job_function = _run_job_in_other_process
         # Other executors, such as Dask's, may report that they cancelled a job that is running.
         self._cancels_only_queued_jobs = isinstance(executor, ProcessPoolExecutor | ThreadPoolExecutor)
         self._setup = setup

@@ -11,10 +11,23 @@ import select
 import sys
 from typing import Any, Final
 
+from glassraft.errors import GlassraftError
 from glassraft.util.pipe_connection import Connection
 
 _HEADER_BYTES: Final = 8
 _FIRST_READ_BYTES: Final = 16 * 1024
+
+
+class UndecodableMessage(GlassraftError):
+    """A message from another process cannot be unpickled."""
+
+
+def decode_message(data: bytes | bytearray) -> Any:
+    """Unpickle a message, or raise `UndecodableMessage`."""
+    try:
+        return pickle.loads(data)
+    except (Exception, SystemExit) as error:  # Unpickling can import modules and call the application's code.
+        raise UndecodableMessage(f"a message cannot be decoded: {type(error).__name__}: {error}") from error
 
 
 class RequestPipe:
@@ -44,9 +57,12 @@ class RequestPipe:
         return bool(self._poller.poll(timeout_s * 1_000))
 
     def receive(self) -> Any:
-        """Wait for a message and return it. Raise `EOFError` or `OSError` if the other end is closed."""
+        """Wait for a message and return it.
+
+        Raise `EOFError` or `OSError` if the other end is closed, or `UndecodableMessage`.
+        """
         if sys.platform == "win32":
-            return pickle.loads(self._connection.recv_bytes())
+            return decode_message(self._connection.recv_bytes())
         data = bytearray()
         missing = _FIRST_READ_BYTES
         while missing:
@@ -56,4 +72,4 @@ class RequestPipe:
             data += chunk
             if len(data) >= _HEADER_BYTES:
                 missing = _HEADER_BYTES + int.from_bytes(data[:_HEADER_BYTES]) - len(data)
-        return pickle.loads(data[_HEADER_BYTES:])
+        return decode_message(data[_HEADER_BYTES:])

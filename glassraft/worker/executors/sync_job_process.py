@@ -28,7 +28,8 @@ from glassraft.worker.executors.child_processes import (
     terminate_process_group,
 )
 from glassraft.worker.executors.job_status_shared_memory import SharedJobState
-from glassraft.worker.executors.request_pipe import RequestPipe
+from glassraft.worker.executors.request_pipe import RequestPipe, UndecodableMessage
+from glassraft.worker.queue_client_interface import LOGGER
 
 ABORT_GRACE_S: Final = 0.5
 """Seconds that an aborted task gets to cancel a database statement, which would outlive its killed process.
@@ -76,7 +77,8 @@ class SyncJobProcess:
     def run(self, job: Mapping[str, Any]) -> AttemptOutcome:
         """Run a job and return its outcome.
 
-        If the child dies, raise `ProcessDied`, or `ProcessStartError` if it had not received the job.
+        If the child dies, raise `ProcessDied`, or `ProcessStartError` if it had not received the job. A reply that
+        cannot be decoded counts as a crash.
         """
         process, pipe = self._process, self._pipe
         assert process is not None, "start() must be called first"
@@ -90,7 +92,10 @@ class SyncJobProcess:
                     kill_process_group(process)
             outcome_fields, self.recycle_reason = pipe.receive()
             return AttemptOutcome(*outcome_fields)
-        except (EOFError, OSError):
+        except (EOFError, OSError, UndecodableMessage) as cause:
+            if isinstance(cause, UndecodableMessage):
+                LOGGER.warning("killing a job process: %s", cause)
+                kill_process_group(process)
             error = build_process_died_error(process)
             kill_process_group(process)  # the job's subprocesses may have survived
             self.close()

@@ -1,0 +1,92 @@
+"""Tests that every executor accepts and rejects the same follow-up jobs, and of outcomes that cannot be decoded."""
+
+import multiprocessing
+from collections.abc import Iterable, Iterator, Sequence
+from concurrent.futures import Executor, Future, ProcessPoolExecutor
+from contextlib import closing
+from typing import Any
+
+import pytest
+
+pytest.importorskip("pydantic")
+
+from glassraft.client.worker_admin_api import encode_job_success_report
+from glassraft.worker import Worker
+from glassraft.worker.core import claims
+from tests.support.in_memory_queue import InMemoryQueue
+from tests.support.workers import running_workers, tasks_in_modules
+from tests.worker import follow_up_tasks
+from tests.worker.follow_up_tasks import INVALID, VALID
+
+pytestmark = pytest.mark.thorough
+
+TASKS = tasks_in_modules(follow_up_tasks)
+
+
+class ReroutingQueue(InMemoryQueue):
+    """A queue whose `complete_many` passes on changed copies of the follow-up jobs, and records their wire format."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.follow_ups: dict[str, Any] = {}
+
+    def complete_many(self, items: Iterable[Sequence[Any]]) -> Any:
+        changed = [(*item, [{**spec, "queue": "other"} for spec in specs]) for *item, specs in items]
+        for item in changed:
+            [self.follow_ups[item[0]]] = encode_job_success_report(item)[3]
+        return super().complete_many(changed)
+
+
+class ThirdPartyPool(Executor):
+    """An executor that uses processes without being a `ProcessPoolExecutor`."""
+
+    def __init__(self, pool: Executor) -> None:
+        self._pool = pool
+
+    def submit(self, function: Any, /, *args: Any) -> Future[Any]:
+        return self._pool.submit(function, *args)
+
+
+@pytest.fixture(autouse=True)
+def short_polls(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(claims, "CLAIM_LONG_POLL_S", 0.2)
+
+
+@pytest.fixture(params=["processes", "pool", "third-party pool"])
+def process_executor(request: pytest.FixtureRequest) -> Iterator[str | Executor]:
+    with ProcessPoolExecutor(1, multiprocessing.get_context("spawn")) as pool:
+        yield {"processes": "processes", "pool": pool, "third-party pool": ThirdPartyPool(pool)}[request.param]
+
+
+def run_cases(task: str, executor: str | Executor) -> dict[str, Any]:
+    """Return the follow-up job of each valid case in wire format, and the error of each invalid one."""
+    seen = {}
+    with closing(ReroutingQueue()) as queue, running_workers(Worker(queue, TASKS, slots=1, executor=executor)):
+        for case in VALID | INVALID:
+            job = queue.submit(task, case, backoff={"base_ms": 0})
+            info = queue.wait_until_finished(job)
+            assert (info["state"], info["attempt"]) == ("succeeded" if case in VALID else "dead", 1), info.get("error")
+            seen[case] = queue.follow_ups[job] if case in VALID else info["error"]
+    return seen
+
+
+@pytest.mark.parametrize("task", ["submits_follow_up", "submits_follow_up_async"])
+def test_follow_up_jobs_from_process_equal_those_from_thread(task: str, process_executor: str | Executor) -> None:
+    seen = run_cases(task, process_executor)
+    assert seen == run_cases(task, "threads")
+    assert seen["defaults"]["on_dead"] == {"task": "plain_step", "priority": 5}
+    assert seen["factor"]["backoff"] == {"factor": 2_000}
+    assert "timeout_ms" not in seen["no timeout"]
+    assert "on_dead" not in seen["no handler"]
+    assert "start_within_ms" not in seen["deadline"]
+    assert seen["typed"]["args"] == ["", "YWJj"]
+    assert seen["typed handler"]["on_dead"]["args"] == ["YWJj"]
+
+
+@pytest.mark.parametrize("suffix", ["", "_async"])
+def test_undecodable_message_counts_as_crash_and_frees_slot(suffix: str, caplog: pytest.LogCaptureFixture) -> None:
+    with closing(ReroutingQueue()) as queue, running_workers(Worker(queue, TASKS, slots=1, executor="processes")):
+        info = queue.wait_until_finished(queue.submit(f"ends_unloadably{suffix}", max_attempts=1))
+        assert info["error"].startswith("the job's process died")
+        assert queue.wait_until_finished(queue.submit(f"submits_follow_up{suffix}", "factor"))["state"] == "succeeded"
+    assert "cannot be decoded: ValueError" in caplog.text
