@@ -74,6 +74,14 @@ def warn_about_uncopied_dependencies(entries: Sequence[tuple[int, Any]]) -> None
             print_warning(f"some dependencies of {format_count(count, 'job')} are not copied, so the copies {effect}")
 
 
+def find_deleted_dependencies(value: Any) -> tuple[str, ...]:
+    """Return the IDs that the copy of an exported job depends on, although the export marks them as deleted."""
+    if not is_exported(value):
+        return ()
+    deleted = value.get("deleted_dependencies") or {}
+    return tuple(each for each in _dependencies_of_copy(value) if isinstance(each, str) and each in deleted)
+
+
 def _dependencies_of_copy(exported: Mapping[str, Any]) -> list[Any]:
     """Return the dependencies that are in the file, and the others too unless they were already met."""
     after = get_dependencies(exported)

@@ -11,6 +11,7 @@ from typing import Any, Final, NamedTuple
 
 from glassraft.cli.csv_file.dates import normalise_date
 from glassraft.cli.exported_jobs import (
+    find_deleted_dependencies,
     is_exported,
     make_submittable,
     sort_exported_jobs,
@@ -40,6 +41,8 @@ class JobLine(NamedTuple):
     """The number of the line on which the job starts."""
     job: Mapping[str, Any]
     """The job in wire format."""
+    deleted_dependencies: tuple[str, ...] = ()
+    """The IDs in the job's `after` that its export marks as deleted."""
 
     def to_json(self, name: str, limits: SizeLimits) -> str:
         """Return the job as JSON. Raise `BadArgument` if its arguments exceed the cluster's size limit."""
@@ -103,7 +106,7 @@ def validate_jobs(
                 job["after"] = [each - skip if _is_dependency_given_by_index(each) else each for each in after]
             if is_checked:
                 check_task_call(job["task"], job.get("args") or (), job.get("kwargs") or {})
-        lines.append(JobLine(number, job))
+        lines.append(JobLine(number, job, find_deleted_dependencies(value)))
     if lines:
         flags.warn_about_unused_flags()
     return lines

@@ -24,6 +24,7 @@ from glassraft.cli.csv_file.table import reject_oversized_rows
 from glassraft.cli.format import jobs
 from glassraft.cli.format.output import print_as_json_or_text
 from glassraft.cli.job_file import JobLine, parse_jobs, reject_oversized_values, validate_jobs
+from glassraft.cli.missing_dependencies import reject_missing_dependencies
 from glassraft.cli.submit_resume_journal import JOURNAL_SUFFIX, SubmitJournal
 from glassraft.cli.task_call_parsing import parse_kwargs, resolve_task_name, warn_about_unknown_tasks
 from glassraft.cli.task_modules import load_tasks
@@ -54,7 +55,7 @@ def submit_from_file(options: argparse.Namespace, defaults: Mapping[str, Any]) -
         with _explain_memory_error(options.source):
             jobs = [line.to_json(name, limits) for line in lines]
         with closing(SubmitJournal(journal_path, queue.cluster_id())) as journal:
-            ids = _submit_jobs_resumably(queue, journal, jobs, lines, options.skip)
+            ids = _submit_jobs_resumably(queue, journal, name, jobs, lines, options.skip)
         if options.wait:
             return _wait_for_jobs(queue, ids, options)
     if ids or options.json:
@@ -115,7 +116,7 @@ def _journal_path(source: str, text: str) -> Path:
 
 
 def _submit_jobs_resumably(
-    queue: JobQueue, journal: SubmitJournal, jobs: Sequence[str], lines: Sequence[JobLine], skip: int | None
+    queue: JobQueue, journal: SubmitJournal, name: str, jobs: Sequence[str], lines: Sequence[JobLine], skip: int | None
 ) -> list[str]:
     """Submit the jobs that the progress journal has not recorded, one request at a time. Return all job IDs."""
     try:
@@ -125,6 +126,7 @@ def _submit_jobs_resumably(
             print(f"resuming after {format_count(first, 'submitted job')}", file=sys.stderr)
         dependency_counts = [len(line.job.get("after", ())) for line in lines[first:]]
         ids = journal.submitted_job_ids
+        reject_missing_dependencies(queue, name, lines[first:], first_position=len(ids))
         with Progress("submitted", len(jobs), tty_only=True) as progress:
             for command in split_by_request_size_limit(jobs[first:], dependency_counts):
                 payloads = map(_resolve_dependencies, lines[first : first + len(command)], command, repeat(ids))
