@@ -2,7 +2,7 @@
 
 import re
 import time
-from datetime import datetime, timedelta
+from datetime import UTC, datetime, timedelta
 from typing import Final
 
 from glassraft.errors import BadArgument
@@ -23,10 +23,20 @@ _NUMBER_RE: Final = re.compile(r"\d+(?:\.\d+)?")
 _DATE_RE: Final = re.compile(r"(\d{4})-(\d{1,2})-(\d{1,2})(?:(?:\s*T\s*|\s+)(\d{1,2}):(\d\d.*))?")
 _TIME_WITH_SECONDS_RE: Final = re.compile(r"\d:\d\d:\d\d|\D\d{6}")
 _DATE_WITH_OFFSET_RE: Final = re.compile(r"[\d-]{8,10}\+(0\d|1[0-4])(:?\d\d)?")
-_HYPHENATED_TIME_RE: Final = re.compile(r"[\s_]\d\d-\d\d$")
+_HYPHENATED_TIME_RE: Final = re.compile(r"[\s_]\d\d-\d\d$|[^\d:.,]\d\d-00$")
+"""An hour and minutes such as 18-05. After a T, that is an hour and an offset in ISO 8601, which has no offset -00."""
+_AM_OR_PM_RE: Final = re.compile(r"\d\s*([ap])(?:\.?\s?m)?(?:z|(?![a-z\d]))", re.IGNORECASE)
+_UTC_NAME_RE: Final = re.compile(r"(.*[\sT]\d\d?:\d.{0,40}\d)\s*(?:UTC|GMT)", re.IGNORECASE)
 _FRACTIONAL_OFFSET_RE: Final = re.compile(r"[+-][\d:]+[.,]0*[1-9]\d*$")
 _MIN_UTC_OFFSET: Final = timedelta(hours=-12)
 _MAX_UTC_OFFSET: Final = timedelta(hours=14)
+
+MONTH_ABBREVIATIONS: Final = ("jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec")
+_WEEKDAYS: Final = ("mon", "tue", "wed", "thu", "fri", "sat", "sun")
+_EMAIL_DATE_RE: Final = re.compile(
+    r"(?:([a-z]{3}),\s*)?(\d\d?)\s+([a-z]{3})\s+(\d{4})\s+(\d\d:\d\d(?::\d\d)?\s+(?:utc|gmt|[+-]\d\d[0-5]\d))"
+)
+"""A date as in email and HTTP headers, in lower case. `email.utils` would also accept ambiguous zones such as CST."""
 
 _YEAR: Final = r"(19|20)\d\d"
 _MONTH: Final = r"(0[1-9]|1[0-2])"
@@ -66,23 +76,52 @@ def parse_timestamp(text: str) -> float:
     if _NUMBER_RE.fullmatch(normalised) and len(normalised) != len("20261224"):
         _reject_unseparated_date_and_time(normalised)
         return float(normalised)
-    date = _DATE_RE.fullmatch(normalised)
-    if date:
-        year, month, day, hour, rest = date.groups()
-        time_part = f"T{hour:0>2}:{rest.replace(' ', '')}" if hour else ""
-        normalised = f"{year}-{month:0>2}-{day:0>2}{time_part}"
     try:
-        parsed = datetime.fromisoformat(normalised)
-        timestamp = parsed.timestamp()
+        return _parse_date_and_time(normalised).timestamp()
     except (ValueError, OverflowError, OSError):
         now = time.strftime("%Y-%m-%dT%H:%M")
         raise BadArgument(
             f"a timestamp must be a date and time such as {now}, or seconds since 1970, not {short_repr(text)}"
         ) from None
-    _reject_misread_offset(text.strip(), parsed)
+
+
+def _parse_date_and_time(text: str) -> datetime:
+    text = _convert_email_date(text)
+    in_utc = _UTC_NAME_RE.fullmatch(text)
+    if in_utc is None:
+        return _parse_iso_format(text)
+    parsed = _parse_iso_format(in_utc[1])
+    if parsed.utcoffset():
+        raise BadArgument(f"{short_repr(text)} has two time zones: remove either the offset or the name")
+    return parsed.replace(tzinfo=UTC)
+
+
+def _convert_email_date(text: str) -> str:
+    """Return a time such as "Mon, 24 Jun 2030 22:45:00 GMT" with its date in ISO 8601, and other text unchanged."""
+    match = _EMAIL_DATE_RE.fullmatch(text.lower())
+    if match is None:
+        return text
+    weekday, day, month, year, time_and_zone = match.groups()
+    date = datetime(int(year), MONTH_ABBREVIATIONS.index(month) + 1, int(day)).date()
+    if weekday and weekday != _WEEKDAYS[date.weekday()]:
+        raise BadArgument(f"the day of the week in {short_repr(text)} does not match the date: correct one of them")
+    return f"{date} {time_and_zone}"
+
+
+def _parse_iso_format(text: str) -> datetime:
+    """Parse ISO 8601 with optional spaces and leading zeros. Raise `BadArgument` if `fromisoformat` misreads it."""
+    normalised = text
+    if date := _DATE_RE.fullmatch(text):
+        year, month, day, hour, rest = date.groups()
+        time_part = f"T{hour:0>2}:{rest.replace(' ', '')}" if hour else ""
+        normalised = f"{year}-{month:0>2}-{day:0>2}{time_part}"
+    parsed = datetime.fromisoformat(normalised)
+    _reject_misread_offset(text, parsed)
     if _has_misread_fraction(normalised, parsed):
         raise BadArgument(f"the time in {short_repr(text)} is ambiguous: write it with colons, such as 18:45")
-    return timestamp
+    if _has_misread_hour(text, parsed):
+        raise BadArgument(f"AM or PM in {short_repr(text)} would be ignored: use the 24-hour clock, such as 18:45")
+    return parsed
 
 
 def _reject_misread_offset(text: str, parsed: datetime) -> None:
@@ -108,6 +147,12 @@ def _has_misread_fraction(text: str, parsed: datetime) -> bool:
     return parsed.microsecond > 0 and not _TIME_WITH_SECONDS_RE.search(text)
 
 
+def _has_misread_hour(text: str, parsed: datetime) -> bool:
+    """Return True if AM or PM contradicts the parsed hour. `fromisoformat` skips some text before a UTC offset."""
+    marker = _AM_OR_PM_RE.search(text)
+    return marker is not None and marker[1].lower() != ("a" if parsed.hour < 12 else "p")
+
+
 def _reject_unseparated_date_and_time(number: str) -> None:
     if _UNSEPARATED_DATE_AND_TIME_RE.fullmatch(number):
         raise BadArgument(
@@ -124,6 +169,12 @@ def check_timestamp_not_too_old(at: float) -> float:
             "write a date such as 2026-12-24"
         )
     return at
+
+
+def reject_epoch_milliseconds(at: object) -> None:
+    """Raise `BadArgument` for a number with 13 digits, which is probably a Unix time in milliseconds."""
+    if isinstance(at, int | float) and 1e12 <= at < 1e13:
+        raise BadArgument(f"{at:.0f} looks like milliseconds since 1970: divide it by 1,000 to get seconds")
 
 
 def reject_yyyymmdd_integer(at: object) -> None:

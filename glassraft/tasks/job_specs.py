@@ -23,6 +23,7 @@ from glassraft.jobqueue.time_parsing import (
     check_timestamp_not_too_old,
     parse_duration,
     parse_timestamp,
+    reject_epoch_milliseconds,
     reject_yyyymmdd_integer,
 )
 from glassraft.jobqueue.validators import DEFAULT_COMMAND_SIZE_LIMITS, normalise_name
@@ -83,6 +84,7 @@ def instant_to_ms(value: Instant) -> int:
             value = value.timestamp()
         except (ValueError, OverflowError, OSError) as error:  # For example, datetime.max east of Greenwich.
             raise BadArgument(f"{value} cannot be converted to a timestamp: {error}") from None
+    reject_epoch_milliseconds(value)
     return _seconds_to_ms(value, "a datetime")
 
 

@@ -165,3 +165,55 @@ def test_misread_utc_offset_is_rejected_with_its_cause(text: str, cause: str) ->
 def test_real_utc_offset_or_unusual_separator_is_accepted(clock: str) -> None:
     text = f"2090-06-24{clock}"
     assert time_parsing.parse_timestamp(text) == datetime.fromisoformat(text).timestamp()
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "2090-06-24 22:45:00 UTC",
+        "2090-06-24T22:45gmt",
+        "2090-06-24 22:45:00.000 +0000 UTC",
+        "Sat, 24 Jun 2090 22:45:00 GMT",
+        "24 Jun 2090 22:45 UTC",
+        "Sun, 25 Jun 2090 00:45:00 +0200",
+    ],
+)
+def test_utc_by_name_and_email_date_are_accepted(text: str, zone: str) -> None:
+    assert time_parsing.parse_timestamp(text) == datetime(2090, 6, 24, 22, 45, tzinfo=UTC).timestamp()
+
+
+@pytest.mark.parametrize(
+    ("text", "cause"),
+    [
+        ("2090-06-24 22:45 EST", "must be a date and time"),
+        ("2090-06-24 22:45 GMT+2", "must be a date and time"),
+        ("Sat, 24 Jun 2090 22:45:00 CST", "must be a date and time"),
+        ("Sat, 31 Jun 2090 22:45:00 GMT", "must be a date and time"),
+        ("Mon, 24 Jun 2090 22:45:00 GMT", "day of the week"),
+        ("2090-06-24 22:45+02:00 UTC", "two time zones"),
+        ("2090-06-24+02:00 UTC", "must be a date and time"),
+        ("2090-06-24 22:45.30 UTC", "ambiguous"),
+        ("2090-06-24T18-00", "would be read as a UTC offset"),
+        ("2090-06-24-18-00", "would be read as a UTC offset"),
+    ],
+)
+def test_unknown_zone_or_contradictory_time_is_rejected(text: str, cause: str) -> None:
+    with pytest.raises(BadArgument, match=cause):
+        job_to_wire({"at": text})
+
+
+@pytest.mark.parametrize("clock", ["18:00-00", "18-00:00", "1800-00", "18+00", "18:00:00.00-00"])
+def test_zero_offset_that_cannot_be_minutes_is_accepted(clock: str) -> None:
+    assert time_parsing.parse_timestamp(f"2090-06-24T{clock}") == datetime(2090, 6, 24, 18, tzinfo=UTC).timestamp()
+
+
+@pytest.mark.parametrize("at", ["1908571500000", 1908571500000, 1908571500000.0])
+def test_error_for_epoch_milliseconds_names_the_unit(at: str | float) -> None:
+    with pytest.raises(BadArgument, match=r"at: 1908571500000 .* milliseconds"):
+        job_to_wire({"at": at})
+
+
+@pytest.mark.parametrize("clock", ["06:45:00.000000 PM +00:00", "12:45:00.000000 a.m. Z", "06:45p+02:00"])
+def test_am_or_pm_that_changes_the_hour_is_not_ignored(clock: str) -> None:
+    with pytest.raises(BadArgument, match=r"24-hour clock|must be a date and time"):
+        job_to_wire({"at": f"2090-06-24 {clock}"})

@@ -7,13 +7,13 @@ from datetime import date
 from typing import Final
 
 from glassraft.errors import BadArgument
+from glassraft.jobqueue.time_parsing import MONTH_ABBREVIATIONS
 from glassraft.jobqueue.validators import short_repr
 
 _DATE_RE: Final = re.compile(r"(\w{1,9})([-/. ]) ?(\w{1,9})[-/., ] ?(\d{1,4})\.?(?:,? (\d\d?:.{2,30}))?")
 _TWELVE_HOUR_TIME_RE: Final = re.compile(r"(0?[1-9]|1[0-2])(:[\d:.]+) ?([AP])M(.*)")
 _SERIAL_NUMBER_RE: Final = re.compile(r"\d{5}([.,]\d+)?")
 """A count of days, which a spreadsheet saves for a date whose cell is formatted as a number."""
-_MONTHS: Final = ("jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec")
 _REMEDY: Final = "format the dates as YYYY-MM-DD"
 
 
@@ -62,7 +62,7 @@ def _read_in_each_order(match: re.Match[str]) -> dict[str, date]:
     for order, (year, month, day) in orders.items():
         if len(year) == 4:
             with suppress(ValueError):
-                number = _MONTHS.index(month[:3].lower()) + 1 if month.isalpha() else int(month)
+                number = MONTH_ABBREVIATIONS.index(month[:3].lower()) + 1 if month.isalpha() else int(month)
                 readings[order] = date(int(year), number, int(day))
     return readings
 
