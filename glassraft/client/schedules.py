@@ -66,7 +66,8 @@ def _schedule_to_wire(
 ) -> dict[str, Any]:
     """Convert the arguments of `Schedules.set` to the wire format of a schedule."""
     if (listed_args := options.pop("args", None)) is not None:
-        if args:
+        is_repetition = isinstance(listed_args, list | tuple) and list(listed_args) == list(args)
+        if args and not is_repetition:
             raise BadArgument("pass the task's arguments either after the task or in args=[...], but not both")
         args = listed_args
     if not isinstance(args, list | tuple):
