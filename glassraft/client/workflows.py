@@ -13,7 +13,14 @@ from glassraft.errors import BadArgument
 from glassraft.tasks.argument_copies import copy_job_spec, copy_plain_containers
 from glassraft.tasks.default_queue import default_queue
 from glassraft.tasks.job_handle import Job
-from glassraft.tasks.job_specs import JobSpec, TaskCallSpec, normalise_job_spec, reject_submitted_jobs
+from glassraft.tasks.job_specs import (
+    JobSpec,
+    TaskCallSpec,
+    normalise_job_spec,
+    reject_submitted_jobs,
+    resolve_django_task,
+)
+from glassraft.tasks.typed_calls import encode_job_arguments
 
 if TYPE_CHECKING:
     from glassraft.client.client import JobQueue
@@ -151,9 +158,11 @@ def map(
         NoQueue: `queue` is None and no default queue is set.
         PartlySubmitted: Only some of the jobs were submitted.
     """
+    task = resolve_django_task(task)
     if not hasattr(task, "spec"):  # `from glassraft import *` shadows the built-in `map`.
         raise BadArgument(f"map needs a task, not {task!r}; Python's built-in map is available as builtins.map")
-    then = None if then is None else copy_job_spec(normalise_job_spec(then))  # Reject it before any submission.
+    if then is not None:  # Capture or reject it before any submission.
+        then = copy_job_spec(encode_job_arguments(normalise_job_spec(then)))
     target = queue or default_queue()
     batch = target.batch(name)
     jobs = batch.submit_many(task.spec(*(item if isinstance(item, tuple) else (item,))) for item in items)

@@ -10,15 +10,15 @@ from typing import Any, Final, TypeVar
 
 from glassraft.errors import BadArgument
 from glassraft.jobqueue.canonical_json import encode_in_order
-from glassraft.tasks.typed_calls import find_typed_task
+from glassraft.tasks.typed_calls import EncodedArguments, find_typed_task
 
 T = TypeVar("T")
 
-_PLAIN_CONTAINERS: Final = frozenset((list, dict, tuple))
+_PLAIN_CONTAINERS: Final = frozenset((list, dict, tuple, EncodedArguments))
 
 
 def copy_plain_containers(value: T) -> T:
-    """Copy nested lists, dictionaries and tuples. Other objects, including their subclasses, are shared."""
+    """Copy nested lists, dictionaries, tuples and `EncodedArguments`. Other objects, even subclasses, are shared."""
     try:
         copy: T = _copy(value)
     except RecursionError:

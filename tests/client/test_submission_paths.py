@@ -4,12 +4,16 @@ import asyncio
 from collections import Counter, namedtuple
 from datetime import timedelta
 from http import HTTPStatus
+from itertools import product
 
 import pytest
 
 import glassraft
 from glassraft import AsyncJobQueue, BadArgument, JobQueue, chain, current_job, group, on_failure, on_success, task
+from glassraft.tasks.argument_copies import copy_job_spec
+from glassraft.tasks.typed_calls import EncodedArguments
 from glassraft.testing import ManualClock, drain, isolated_queue, submitted
+from tests.support.missing_packages import require_packages
 
 Point = namedtuple("Point", "x y")
 
@@ -30,13 +34,29 @@ def queue():
         yield queue
 
 
+@pytest.fixture(params=["untyped", "typed"])
+def any_store(request, tasks_as_before):
+    if request.param == "untyped":
+        return store
+    require_packages("pydantic")
+
+    @task(name="paths.typed_store", typed=True, max_attempts=1, priority=5)
+    def typed_store(rows: list[dict[str, int]] | None = None, *args, **kwargs: dict[str, int] | list[dict[str, int]]):
+        return 7
+
+    return typed_store
+
+
 class Call:
     """Awkward arguments and options, in each form that a path accepts."""
 
-    def __init__(self, make_row=dict, has_kwargs=True):
+    def __init__(self, store, make_row, has_kwargs):
+        self.store = store
         self.row = make_row({"z": 1, "a": 2})
         self.rows = [self.row]
         self.args = (self.rows, (self.rows,), False, None, 0, 1.0, 2**70, "", 'é<&"\r\0', Point(1, 2), HTTPStatus.OK)
+        if store.is_typed:  # Without an annotation, it rejects values that JSON would change.
+            self.args = (self.rows, *self.args[2:-2])
         self.kwargs = {"task": self.row, "queue": [], "args": self.rows} if has_kwargs else {}
         self.options = {
             "queue": "other",
@@ -90,7 +110,7 @@ def declare(call):
 
 # These paths also capture subclasses of containers, such as `Counter`.
 ENCODING_PATHS = {
-    "submit by name": lambda q, c: q.submit(store.name, *c.args, **c.keywords),
+    "submit by name": lambda q, c: q.submit(c.store.name, *c.args, **c.keywords),
     "Task.submit": lambda q, c: c.task.submit(*c.args, **c.kwargs),
     "submit_many of specs": lambda q, c: q.submit_many(c.yield_and_change(c.spec())),
     "submit_many of tuples": lambda q, c: q.submit_many(c.yield_and_change(c.tuple)),
@@ -104,13 +124,13 @@ ENCODING_PATHS = {
         q, lambda job: c.change_after(job.submit_on_success(c.task, *c.args, **c.kwargs))
     ),
     "submit_on_success by name": lambda q, c: in_job(
-        q, lambda job: c.change_after(job.submit_on_success(store.name, *c.args, **c.keywords))
+        q, lambda job: c.change_after(job.submit_on_success(c.store.name, *c.args, **c.keywords))
     ),
     "complete": lambda q, c: q.complete(*claim(q), None, c.yield_and_change(c.dict)),
     "complete_many": lambda q, c: q.complete_many([(*claim(q), None, c.yield_and_change(c.dict))]),
     "take": lambda q, c: q.take("w", complete=[(*claim(q), None, c.yield_and_change(c.dict))]),
-    "schedules.set": lambda q, c: q.schedules.set("s", store, *c.args, every="1d", **c.keywords),
-    "schedules.set with args": lambda q, c: q.schedules.set("s", store, args=c.args, every="1d", **c.keywords),
+    "schedules.set": lambda q, c: q.schedules.set("s", c.store, *c.args, every="1d", **c.keywords),
+    "schedules.set with args": lambda q, c: q.schedules.set("s", c.store, args=c.args, every="1d", **c.keywords),
     "schedules.sync": lambda q, c: q.schedules.sync(declare(c), group=None),
 }
 SPEC_PATHS = {
@@ -123,9 +143,9 @@ SPEC_PATHS = {
 }
 ASYNC_PATHS = {
     "async submit": lambda q, _, c: q.submit(c.task, *c.args, **c.kwargs),
-    "async submit by name": lambda q, _, c: q.submit(store.name, *c.args, **c.keywords),
+    "async submit by name": lambda q, _, c: q.submit(c.store.name, *c.args, **c.keywords),
     "async submit_many": lambda q, _, c: q.submit_many([c.dict]),
-    "async Batch.submit": lambda _, batch, c: batch.submit(store.name, *c.args, **c.keywords),
+    "async Batch.submit": lambda _, batch, c: batch.submit(c.store.name, *c.args, **c.keywords),
     "async Batch.submit_many": lambda _, batch, c: batch.submit_many([c.tuple]),
     "async chain": lambda q, _, c: q.chain(c.dict),
     "async group": lambda q, _, c: q.group(c.dict),
@@ -134,7 +154,7 @@ ASYNC_PATHS = {
     "async then of map": lambda q, _, c: q.map(parent, [()], then=c.dict),
     "async on_success": lambda q, batch, c: q.on_success(batch, c.dict),
     "async update": lambda q, _, c: q.update(c.task.submit(), args=c.args, kwargs=c.kwargs),
-    "async schedules.set": lambda q, _, c: q.schedules.set("s", store, *c.args, every="1d", **c.keywords),
+    "async schedules.set": lambda q, _, c: q.schedules.set("s", c.store, *c.args, every="1d", **c.keywords),
     "async schedules.sync": lambda q, _, c: q.schedules.sync(declare(c), group=None),
 }
 
@@ -153,9 +173,11 @@ def describe(details):
     return {name: repr(details[name]) for name in ("args", "kwargs", *options)}
 
 
-@pytest.mark.parametrize("path", [*ENCODING_PATHS, *SPEC_PATHS, *ASYNC_PATHS])
-def test_path_stores_the_same_job_as_submit(queue, path):
-    call = Call(Counter if path in ENCODING_PATHS else dict, has_kwargs=path not in ("map", "async map"))
+@pytest.mark.parametrize(
+    ("path", "make_row"), [*product(ENCODING_PATHS, [dict, Counter]), *product(SPEC_PATHS | ASYNC_PATHS, [dict])]
+)
+def test_path_stores_the_same_job_as_submit(queue, any_store, path, make_row):
+    call = Call(any_store, make_row, has_kwargs=path not in ("map", "async map"))
     expected = describe(queue.submit(call.task, *call.args, **call.kwargs).refresh())
     if path in ASYNC_PATHS:
         asyncio.run(submit_and_change_before_thread_starts(ASYNC_PATHS[path], queue, call))
@@ -163,7 +185,7 @@ def test_path_stores_the_same_job_as_submit(queue, path):
         (ENCODING_PATHS | SPEC_PATHS)[path](queue, call)
     for schedule in queue.schedules.list():
         queue.schedules.run(schedule["name"])
-    assert [describe(details) for _, details in submitted(store)] == [expected, expected]
+    assert [describe(details) for _, details in submitted(any_store)] == [expected, expected]
 
 
 def test_spec_keeps_types_and_copies_only_plain_containers():
@@ -171,6 +193,10 @@ def test_spec_keeps_types_and_copies_only_plain_containers():
     args = store.spec(([1],), {2: (3,)}, *others)["args"]
     assert args[:2] == (([1],), {2: (3,)})
     assert all(kept is other for kept, other in zip(args[2:], others, strict=True))
+
+
+def test_copied_arguments_of_a_typed_task_stay_marked_as_converted(any_store):
+    assert isinstance(copy_job_spec(any_store.spec([]))["args"], EncodedArguments) == any_store.is_typed
 
 
 def test_circular_argument_is_rejected_at_submission_and_not_by_spec(queue):
@@ -189,7 +215,13 @@ def test_invalid_last_job_is_rejected_before_any_is_submitted(queue, last):
 
 
 @pytest.mark.parametrize("given", [store, store.name])
-def test_schedule_with_arguments_in_both_forms_is_rejected(queue, given):
+def test_schedule_with_equal_arguments_in_both_forms_is_accepted(queue, given):
+    queue.schedules.set("s", given, 1, args=[1], every=60)
+    assert queue.schedules.get("s")["job"]["args"] == [1]
+
+
+@pytest.mark.parametrize("given", [store, store.name])
+def test_schedule_with_different_arguments_in_both_forms_is_rejected(queue, given):
     with pytest.raises(BadArgument, match="not both"):
         queue.schedules.set("s", given, 1, args=[2], every=60)
 

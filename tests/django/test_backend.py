@@ -62,6 +62,11 @@ print([tasks.read_cents.get_result(id).return_value for id in sys.argv[1:]])
 """
 
 
+def test_every_submission_path_captures_its_arguments(tmp_path: Path) -> None:
+    process = run([*MANAGE, "test", "submission_path_cases"], tmp_path, project_environment())
+    assert process.returncode == 0, process.stderr
+
+
 def test_deferred_job_is_submitted_only_by_a_commit(tmp_path: Path) -> None:
     case = "deferred_cases.Deferred.test_rollback_and_savepoint_rollback_submit_nothing"
     process = run([*MANAGE, "test", case], tmp_path, project_environment())
