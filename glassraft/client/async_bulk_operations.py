@@ -98,16 +98,19 @@ class AsyncBatch(str):
         """Wait until the batch is closed and all its jobs have finished; return its job counts. See `Batch.wait`."""
         timeout = timeout_to_seconds(timeout)
         stall_detector = StallDetector(self._queue.sync, timeout)
+        must_free_slot = timeout != 0
         with convert_no_quorum_to_timeout(f"batch {self.name} has finished", timeout), ExitStack() as stack:
-            if timeout != 0:  # An inline queue runs jobs here, which must not block the event loop.
-                await self._queue.call(lambda: stack.enter_context(free_worker_slot_while_waiting()))
             for call_timeout_s, pause_s in iter_poll_timeouts_and_pauses(timeout):
                 with skip_poll_if_busy(is_last=not pause_s):
                     status = await self._queue.call(partial(self._batch.refresh, call_timeout_s))
                     if status["is_finished"]:
                         return status["counts"]
-                await self._queue.call(lambda: stall_detector.check([self]))
-                await asyncio.sleep(pause_s)  # Sleeping on a pool thread would block other calls.
+                if must_free_slot:  # An inline queue runs jobs here, which must not block the event loop.
+                    await self._queue.call(lambda: stack.enter_context(free_worker_slot_while_waiting()))
+                    must_free_slot = False
+                else:
+                    await self._queue.call(lambda: stall_detector.check([self]))
+                    await asyncio.sleep(pause_s)  # Sleeping on a pool thread would block other calls.
         raise make_batch_timeout_error(self, timeout)
 
 

@@ -6,7 +6,7 @@ Like a `Job`, each handle is a string that holds its ID and queries the queue on
 import math
 import time
 from collections.abc import Callable, Iterable, Iterator, Mapping
-from contextlib import nullcontext
+from contextlib import ExitStack
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, ParamSpec, TypeVar, overload
 
 from glassraft.api_types import BatchDetails, BulkDetails
@@ -147,12 +147,19 @@ class Batch(str):
         """
         timeout = timeout_to_seconds(timeout)
         stall_detector = StallDetector(self._queue, timeout)
-        freed_slot = nullcontext() if timeout == 0 else free_worker_slot_while_waiting()
-        with convert_no_quorum_to_timeout(f"batch {self.name} has finished", timeout), freed_slot:
-            for status in poll_with_backoff(self.refresh, timeout):
-                if status["is_finished"]:
-                    return status["counts"]
-                stall_detector.check([self])
+        must_free_slot = timeout != 0
+        with convert_no_quorum_to_timeout(f"batch {self.name} has finished", timeout), ExitStack() as stack:
+            for call_timeout_s, pause_s in iter_poll_timeouts_and_pauses(timeout):
+                with skip_poll_if_busy(is_last=not pause_s):
+                    status = self.refresh(call_timeout_s)
+                    if status["is_finished"]:
+                        return status["counts"]
+                if must_free_slot:  # An inline queue runs jobs here, so poll again without a pause.
+                    stack.enter_context(free_worker_slot_while_waiting())
+                    must_free_slot = False
+                else:
+                    stall_detector.check([self])
+                    time.sleep(pause_s)
         raise make_batch_timeout_error(self, timeout)
 
 

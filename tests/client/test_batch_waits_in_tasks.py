@@ -4,7 +4,9 @@ import pytest
 
 import glassraft
 from glassraft import AsyncJobQueue, JobQueue, task
+from glassraft.client.async_bulk_operations import AsyncBatch
 from glassraft.tasks.default_queue import default_queue
+from glassraft.testing import drain, isolated_queue
 
 pytestmark = pytest.mark.usefixtures("tasks_as_before")
 
@@ -28,3 +30,27 @@ def test_batch_finishes_while_a_task_waits_for_it(parent: str) -> None:
 
     with JobQueue.inline(raise_errors=True) as queue:
         assert queue.submit(parent).result()["succeeded"] == 2
+
+
+@pytest.mark.parametrize("waiter", ["waits_for_finished_batch", "awaits_finished_batch"])
+def test_no_other_job_starts_during_a_wait_for_a_finished_batch(waiter: str) -> None:
+    finished = []
+
+    @task
+    def waits_for_finished_batch(number: int) -> None:
+        batch.wait(60)
+        finished.append(number)
+
+    @task
+    async def awaits_finished_batch(number: int) -> None:
+        async with AsyncJobQueue(default_queue()) as client:
+            await AsyncBatch.of(client, batch).wait(60)
+            finished.append(number)
+
+    with isolated_queue() as queue:
+        batch = queue.batch()
+        batch.close()
+        queue.submit(waiter, 1)
+        queue.submit("waits_for_finished_batch", 2)
+        drain(raise_errors=True)
+    assert finished == [1, 2]
