@@ -113,6 +113,9 @@ def queue_of_job(worker_client: "JobQueue | None") -> "JobQueue":
 
 
 def _is_same_queue(one: "JobQueue", other: "JobQueue") -> bool:
-    if not hasattr(other, "_transport"):  # An application's wrapper cannot be compared, and must not be bypassed.
+    # An application's wrapper cannot be compared, and must not be bypassed. Check the class of the transport,
+    # because a mock creates attributes on demand.
+    transport_class = type(getattr(other, "_transport", None))
+    if not hasattr(transport_class, "call"):
         return True
     return one._transport is other._transport or any(address in other.nodes for address in one.nodes)

@@ -2,7 +2,7 @@
 
 import asyncio
 from contextvars import copy_context
-from unittest.mock import Mock
+from unittest.mock import MagicMock, Mock
 
 import pytest
 
@@ -55,7 +55,9 @@ def test_asyncio_task_that_outlives_its_job_has_no_job() -> None:
     asyncio.run(run())
 
 
-def test_job_submits_through_a_default_queue_that_wraps_a_client() -> None:
+@pytest.mark.parametrize("kind", [Mock, MagicMock])
+@pytest.mark.parametrize("spec", [None, ["submit_many"], JobQueue])
+def test_job_submits_through_a_default_queue_that_wraps_a_client(kind: type[Mock], spec: object) -> None:
     @task
     def child() -> None: ...
 
@@ -64,7 +66,7 @@ def test_job_submits_through_a_default_queue_that_wraps_a_client() -> None:
         current_job().submit(child)
 
     with JobQueue.inline(raise_errors=True) as queue:
-        wrapper = Mock(spec=["submit_many"], wraps=queue)
+        wrapper = kind(spec=spec, wraps=queue)
         with using(wrapper):
             queue.submit(parent)
     wrapper.submit_many.assert_called_once()
