@@ -8,6 +8,7 @@ import sys
 import types
 import typing
 from collections.abc import Callable, Iterator, Mapping
+from contextlib import suppress
 from typing import Any
 
 from glassraft.tasks.callables import get_signature, iter_layers
@@ -48,6 +49,13 @@ class AnnotationScope:
         holder = types.SimpleNamespace(__annotations__={"value": annotation})
         return typing.get_type_hints(holder, self._global_names, self._local_names, include_extras=True)["value"]
 
+    def evaluate_outer_string(self, annotation: Any) -> Any:
+        """Evaluate a postponed annotation, but not the strings within it. Return it unchanged if that fails."""
+        if isinstance(annotation, str):
+            with suppress(Exception):
+                return eval(annotation, dict(self.names))
+        return annotation
+
 
 def evaluate_parameters(function: Callable[..., Any]) -> Iterator[inspect.Parameter]:
     """Yield a function's parameters, evaluating each annotation separately so that one failure affects no other."""
@@ -56,7 +64,7 @@ def evaluate_parameters(function: Callable[..., Any]) -> Iterator[inspect.Parame
         try:
             annotation = _expand_aliases(scope.evaluate(parameter.annotation), {})
         except Exception:  # The annotation may use a name that is imported only for type checking.
-            annotation = parameter.annotation
+            annotation = scope.evaluate_outer_string(parameter.annotation)
         yield parameter.replace(annotation=annotation)
 
 

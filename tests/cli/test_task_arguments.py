@@ -99,6 +99,14 @@ def test_boolean_is_read_in_any_case_only_for_a_boolean_parameter() -> None:
     assert parse_task_arguments(["False", "no"], lambda name, charge=False: None) == ["False", "no"]
 
 
+@pytest.mark.parametrize("header", ["", "from __future__ import annotations"])
+@pytest.mark.parametrize("annotation", ["Union[str, 'Unresolved']", "str | list['Unresolved']"])
+def test_unresolved_name_in_quotes_does_not_disable_the_rest_of_its_annotation(header: str, annotation: str) -> None:
+    names: dict[str, Any] = {}
+    exec(f"{header}\nfrom typing import Union\ndef function(value: {annotation}): ...", names)
+    assert parse_task_arguments(["12"], names["function"]) == ["12"]
+
+
 def test_unresolved_annotation_does_not_disable_the_others() -> None:
     function = function_taking("str")
     function.__annotations__["return"] = "NowhereDefined"
