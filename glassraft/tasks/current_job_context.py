@@ -197,7 +197,8 @@ class CurrentJob:
         """Fetch the results of the jobs that this job depends on, as in a `chain`, `group` or `map`.
 
         Returns:
-            The results by job ID. A batch contributes each of its jobs. Jobs that did not succeed are omitted.
+            The results by job ID, with the oldest dependency first. A batch's jobs take its place, also oldest first.
+            Jobs that did not succeed are omitted.
 
         Raises:
             ResultsGone: A job that had succeeded has been pruned or purged.

@@ -6,11 +6,13 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from glassraft.errors import ResultsGone
+from glassraft.jobqueue.ids import parse_job_id
 from glassraft.jobqueue.states import SUCCEEDED
 from glassraft.rpc.xmlrpc_faults import Fault
 from glassraft.tasks.typed_calls import decode_job_result
 
 if TYPE_CHECKING:
+    from glassraft.api_types import JobOutcome
     from glassraft.client.client import JobQueue
 
 T = TypeVar("T")
@@ -23,7 +25,7 @@ def fetch_dependency_results(dependencies: Sequence[str], queue: "JobQueue", dep
 
     Raise `ResultsGone` if such a job has been deleted. `dependent` is the ID of the job whose links record that.
     """
-    finished = _call_unless_not_found(partial(queue.wait, dependencies, 0.0))
+    finished = _call_unless_not_found(partial(_fetch_outcomes_oldest_first, dependencies, queue))
     if finished is None:  # At least one ID is a batch or has been deleted, so fetch them one by one.
         finished = {}
         deleted = []
@@ -31,12 +33,18 @@ def fetch_dependency_results(dependencies: Sequence[str], queue: "JobQueue", dep
             if (outcome := _call_unless_not_found(partial(queue.wait, [id], 0.0))) is not None:
                 finished.update(outcome)
             elif batch := _call_unless_not_found(partial(queue.get_batch, id)):
-                finished.update(queue.wait(_list_succeeded_jobs(id, batch["counts"][SUCCEEDED], queue), 0.0))
+                jobs = _list_succeeded_jobs(id, batch["counts"][SUCCEEDED], queue)
+                finished.update(_fetch_outcomes_oldest_first(jobs, queue))
             else:
                 deleted.append(id)
         if deleted:
             _check_deleted_dependencies(deleted, dependent, queue)
     return {id: decode_job_result(queue, outcome) for id, outcome in finished.items() if "result" in outcome}
+
+
+def _fetch_outcomes_oldest_first(jobs: Sequence[str], queue: "JobQueue") -> "dict[str, JobOutcome]":
+    outcomes = queue.wait(jobs, 0.0)  # Its order depends on how many results fit into each response.
+    return {id: outcomes[id] for id in sorted(outcomes, key=parse_job_id)}
 
 
 def _check_deleted_dependencies(deleted: Sequence[str], dependent: str, queue: "JobQueue") -> None:

@@ -1,4 +1,4 @@
-"""The results of dependencies that have been deleted."""
+"""The order of dependencies' results, and the results of dependencies that have been deleted."""
 
 import pytest
 
@@ -60,3 +60,19 @@ def test_deleted_dependency_is_omitted_with_a_warning_if_node_reports_no_outcome
     monkeypatch.setattr(queue, "get", lambda job: {"after": parts})
     assert fetch_dependency_results(parts, queue, total) == {}
     assert f"omits the deleted dependency {succeeded}, which may have succeeded" in caplog.text
+
+
+@pytest.mark.parametrize("size", [1, 12_000])
+@pytest.mark.parametrize("has_batch", [False, True])
+def test_results_are_oldest_first_with_a_batchs_jobs_in_its_place(queue, clock, size, has_batch):
+    first = queue.submit("part")
+    with queue.batch() as batch:
+        second = queue.submit("part")
+        pages = batch.submit_many([("part", [])] * 150)
+    queue.submit("total", after=[second, *([batch] if has_batch else pages[::-1]), first])
+    for job in reversed(queue.take("w", count=152)):
+        queue.complete(job["id"], job["token"], "x" * size)
+        clock.move(0.01)
+    [total] = queue.take("w")
+    expected = [first, *pages, second] if has_batch else [first, second, *pages]
+    assert list(fetch_dependency_results(total["after"], queue)) == expected
