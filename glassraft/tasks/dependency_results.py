@@ -6,7 +6,6 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from glassraft.errors import ResultsGone
-from glassraft.jobqueue.ids import parse_job_id
 from glassraft.jobqueue.states import SUCCEEDED
 from glassraft.rpc.xmlrpc_faults import Fault
 from glassraft.tasks.typed_calls import decode_job_result
@@ -44,7 +43,7 @@ def fetch_dependency_results(dependencies: Sequence[str], queue: "JobQueue", dep
 
 def _fetch_outcomes_oldest_first(jobs: Sequence[str], queue: "JobQueue") -> "dict[str, JobOutcome]":
     outcomes = queue.wait(jobs, 0.0)  # Its order depends on how many results fit into each response.
-    return {id: outcomes[id] for id in sorted(outcomes, key=parse_job_id)}
+    return {id: outcomes[id] for id in sorted(outcomes)}  # IDs sort in submission order.
 
 
 def _check_deleted_dependencies(deleted: Sequence[str], dependent: str, queue: "JobQueue") -> None:

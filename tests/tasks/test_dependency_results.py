@@ -1,5 +1,7 @@
 """The order of dependencies' results, and the results of dependencies that have been deleted."""
 
+from unittest.mock import Mock
+
 import pytest
 
 from glassraft import JobQueue
@@ -76,3 +78,9 @@ def test_results_are_oldest_first_with_a_batchs_jobs_in_its_place(queue, clock, 
     [total] = queue.take("w")
     expected = [first, *pages, second] if has_batch else [first, second, *pages]
     assert list(fetch_dependency_results(total["after"], queue)) == expected
+
+
+def test_mock_queue_can_supply_results_under_invented_ids():
+    queue = Mock(spec=JobQueue)
+    queue.wait.return_value = {"job-1": {"task": "part", "result": 7}}
+    assert fetch_dependency_results(["job-1"], queue) == {"job-1": 7}
