@@ -80,6 +80,7 @@ class LeaderClient:
         self.try_timeout_s = try_timeout_s
         self._refresh_members_at = time.monotonic() + MEMBER_REFRESH_INTERVAL_S
         self._has_requested_members = False
+        self._led_terms: dict[int, int] = {}  # the term in which each node last answered a Ping as the leader
         self._close_count = 0
         init_now_and_after_fork(self)
 
@@ -213,6 +214,8 @@ class LeaderClient:
         """Ping the other nodes, and return False if one of them is the leader of the highest term that they report."""
         replies = [reply for _, reply in self._ping_others(silent_node, LEADER_CHECK_TIMEOUT_S, deadline)]
         highest_term = max((reply.get("term", 0) for reply in replies), default=0)
+        if highest_term == self._led_terms.get(silent_node):
+            return True  # A term has one leader, which may have replied under another address.
         return not any(_is_current_leader(reply, highest_term) for reply in replies)
 
     def _ping_others(
@@ -241,13 +244,18 @@ class LeaderClient:
             reply: Mapping[str, Any] = self.connection(node).call("Ping", timeout_s=timeout_s, silence=silence)
         except GlassraftError:
             return {}
+        if reply.get("role") == "leader" and "term" in reply:
+            self._led_terms[node] = reply["term"]
         return reply
 
     def refresh_members(self, node: int = 0, deadline: float = math.inf) -> None:
         """Fetch the current member list from a node, since all initially known nodes may eventually be replaced."""
         self._has_requested_members = True
         self._refresh_members_at = time.monotonic() + MEMBER_REFRESH_INTERVAL_S
-        self.known_nodes.add_addresses(self._ping(node, LIVENESS_CHECK_TIMEOUT_S, deadline).get("nodes"))
+        reply = self._ping(node, LIVENESS_CHECK_TIMEOUT_S, deadline)
+        if self.known_nodes.leader is None and reply.get("role") == "leader":
+            self.known_nodes.leader = node  # If this address is a tunnel, the members' own may be unreachable.
+        self.known_nodes.add_addresses(reply.get("nodes"))
 
     def _is_node_responding(self, node: int) -> bool:
         address = self.known_nodes.nodes[node]

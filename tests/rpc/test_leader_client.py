@@ -537,6 +537,34 @@ def test_only_a_worker_fetches_the_members_early_and_only_once(
         assert len(queue.nodes) == (1 if does_ping_fail else 3)
 
 
+def test_fetching_the_members_does_not_divert_calls_from_the_given_address(simulated: SimulatedNodes) -> None:
+    """The given address may be a tunnel, in which case the members' own addresses are unreachable."""
+    simulated.act_s = [0.0, math.inf, math.inf]
+    for seed in range(10):
+        client = LeaderClient(simulated.addresses[:1])
+        client._rng.seed(seed)
+        client.refresh_members()
+        client.call("Act")
+    assert set(simulated.called) == {0}
+
+
+@pytest.mark.parametrize(("other", "keeps_waiting"), [(LEADER, True), (NEW_LEADER, False)])
+def test_second_address_of_silent_leader_is_not_mistaken_for_new_leader(
+    simulated: SimulatedNodes, monkeypatch: pytest.MonkeyPatch, other: dict[str, Any], keeps_waiting: bool
+) -> None:
+    ping = simulated.call
+
+    def call(node: int, method: str, **options: Any) -> Any:
+        return ping(node, method, **options) if method == "Ping" else options["silence"].keep_waiting()
+
+    monkeypatch.setattr(simulated, "call", call)
+    simulated.replies = [LEADER, FOLLOWER, other]
+    client = LeaderClient(simulated.addresses[:1])
+    client.known_nodes.leader = 0
+    client.refresh_members()
+    assert client.call("Act") is keeps_waiting
+
+
 def test_pings_end_at_the_deadline_of_the_call(simulated: SimulatedNodes) -> None:
     simulated.ping_s = [math.inf] * 3
     with pytest.raises(OutcomeUnknown):
