@@ -12,7 +12,12 @@ from typing import Any
 
 from glassraft.jobqueue.canonical_json import encode_in_order
 from glassraft.tasks.job_specs import encode_job_as_json, normalise_job_spec
-from glassraft.tasks.typed_calls import EncodedArguments, encode_handler_arguments, encode_job_arguments
+from glassraft.tasks.typed_calls import (
+    EncodedArguments,
+    EncodedHandlerArguments,
+    encode_handler_arguments,
+    encode_job_arguments,
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -59,4 +64,4 @@ def _copy_value(value: Any) -> Any:
     if isinstance(value, datetime):
         return value.timestamp()
     copy = json.loads(encode_in_order(value))
-    return EncodedArguments(copy) if isinstance(value, EncodedArguments) else copy
+    return type(value)(copy) if isinstance(value, EncodedArguments | EncodedHandlerArguments) else copy

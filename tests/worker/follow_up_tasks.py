@@ -3,13 +3,14 @@
 from collections.abc import Callable
 from datetime import UTC, datetime, timedelta
 from types import MappingProxyType
-from typing import Any
+from typing import Annotated, Any
 
-from pydantic import Base64Bytes
+from pydantic import Base64Bytes, PlainSerializer
 
 from glassraft import Snooze, current_job, task
 
 DEADLINE = datetime(2100, 1, 1, 0, 0, 0, 123_000, UTC)
+EPOCH = datetime.fromtimestamp(0, UTC)
 
 
 class Unloadable:
@@ -35,6 +36,10 @@ def step_with_defaults() -> None: ...
 def typed_step(job: str, data: Base64Bytes) -> None: ...
 
 
+@task(typed=True)
+def dated_step(job: str, since: Annotated[datetime, PlainSerializer(lambda value: value.timestamp())]) -> None: ...
+
+
 VALID: dict[str, Callable[[Callable[..., None]], None]] = {
     "defaults": lambda submit: submit(step_with_defaults),
     "no timeout": lambda submit: submit("step_with_defaults", timeout=None),
@@ -52,6 +57,7 @@ VALID: dict[str, Callable[[Callable[..., None]], None]] = {
     "typed": lambda submit: submit(typed_step, "", b"abc"),
     "typed by name": lambda submit: submit("typed_step", kwargs={"job": "", "data": b"abc"}),
     "typed handler": lambda submit: submit("plain_step", on_dead=("typed_step", [b"abc"])),
+    "handler's timestamp": lambda submit: submit("plain_step", on_dead=("dated_step", [EPOCH])),
 }
 INVALID: dict[str, Callable[[Callable[..., None]], None]] = {
     "lambda": lambda submit: submit(plain_step, lambda: 1),
