@@ -148,14 +148,15 @@ class EventWriter:
     def since(self, seq: int, limit: int) -> tuple[list[str], int]:
         """Return up to `limit` flushed events after sequence number `seq` as JSON lines, and the next call's `seq`.
 
-        If `seq` is older than the ring buffer or beyond the end of this log, the result starts at the latest
-        `state` event instead. That event is never more than half a ring buffer old.
+        A `seq` of 0 requests the events since the node last started. If the first requested event is older than the
+        ring buffer or beyond the end of this log, the result starts at the latest `state` event instead. That event
+        is never more than half a ring buffer old.
         """
         size = len(self._ring)
         with self._lock:
             oldest = max(self._first_seq, self._seq - size + 1)
             first = seq + 1
-            if self._filter is not None and seq:  # The numbers jump at a restart.
+            if seq == 0 or self._filter is not None:  # With a filter, the numbers jump at a restart.
                 first = max(first, self._first_seq)
             if not oldest <= first <= self._flushed_seq + 1:
                 first = self._last_state_seq

@@ -376,6 +376,15 @@ def test_since_treats_events_of_earlier_process_as_gap(make_node):
     assert seq_numbers(node.writer.since(1, 100)[0]) == [5]
 
 
+def test_first_call_of_since_includes_the_start_of_a_restarted_node(make_node):
+    node = make_node()
+    node.start()
+    node.writer.close()
+    node.kill_and_restart()
+    node.writer.flush()
+    assert [json.loads(line)["event"] for line in node.writer.since(0, 100)[0]] == ["start", "state"]
+
+
 def test_writer_without_file_uses_only_ring_buffer(tmp_path):
     writer = EventWriter(1, None, max_bytes=1, keep=1, ring=10, whole_state=dict)
     writer.write("leader", 1, leader_id=2)
