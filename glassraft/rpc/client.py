@@ -114,6 +114,8 @@ class Connection(xmlrpc.client.Transport):
         """Bytes of a large request that had not reached the server at the last check."""
         self._silence_check: KeepWaitingPolicy | None = None
         self._receiving = False
+        self.is_response_arriving = False
+        """Whether a part of the awaited response has been received. A `KeepWaitingPolicy` can consult this."""
         self._used_at = 0.0
         self._pending_sizes: deque[int] = deque()
         self._sent_bytes = 0
@@ -311,7 +313,7 @@ class Connection(xmlrpc.client.Transport):
                 self.close()
                 raise self._make_error("connection lost", error, sent=True) from error
         finally:
-            self._receiving = False
+            self._receiving = self.is_response_arriving = False
             if sock is not None and self._socket is not sock:  # `close` left the socket to this thread
                 sock.close()
         self._used_at = time.monotonic()
@@ -342,6 +344,7 @@ class Connection(xmlrpc.client.Transport):
     def _read_response(self, reader: io.BufferedReader) -> bytes:
         """Return the body of the next response. Raises `Fault` if the HTTP status is not 200."""
         fast_match = RESPONSE_HEADER_PATTERN.match(reader.peek())
+        self.is_response_arriving = True
         if fast_match is not None and int(fast_match[1]) <= MAX_REPLY_BYTES:
             reader.read(fast_match.end())
             body = _require_complete_body(reader.read(int(fast_match[1])), int(fast_match[1]))

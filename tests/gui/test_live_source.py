@@ -2,9 +2,11 @@
 
 import json
 import os
+import socket
 import subprocess
 import sys
 import time
+import xmlrpc.client
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack
 from pathlib import Path
@@ -18,6 +20,7 @@ from glassraft.events.reader import read_events_after_seq
 from glassraft.gui.event_sources import live_cluster
 from glassraft.gui.event_sources.live_cluster import LiveClusterEventSource
 from glassraft.gui.state.cluster_model import ClusterModel
+from glassraft.rpc import sockets
 from glassraft.rpc.server import RpcServer
 from glassraft.rpc.xmlrpc_faults import Fault
 from tests.gui.conftest import OpenWindow
@@ -135,6 +138,58 @@ def test_node_is_not_marked_paused_if_window_was_suspended(
     source = make_harness(handler).source
     eventually(lambda: len(calls) > 1)
     assert "silent" not in [getattr(item, "state", "") for item in source.take_pending_updates()][:1]
+
+
+@pytest.fixture
+def first_poll(monkeypatch: pytest.MonkeyPatch) -> Iterator[tuple[LiveClusterEventSource, socket.socket]]:
+    """Yield a source and the node's end of its connection, where the first byte of a response has already been sent."""
+    near, far = socket.socketpair()
+    far.sendall(b"H")
+    with near, far, socket.create_server(("127.0.0.1", 0)) as paused_node:
+        unused, connect = [near], sockets.connect
+        monkeypatch.setattr(sockets, "connect", lambda *args: unused.pop() if unused else connect(*args))
+        monkeypatch.setattr(sockets, "is_readable", lambda sock: False)  # The early byte would look like a closure.
+        monkeypatch.setattr(live_cluster, "RESPONSE_TIMEOUT_S", 0.05)
+        source = LiveClusterEventSource([NodeAddress(1, *paused_node.getsockname())])
+        yield source, far
+        source.stop()
+
+
+def test_response_that_arrives_slowly_is_not_abandoned(
+    first_poll: tuple[LiveClusterEventSource, socket.socket],
+) -> None:
+    source, node = first_poll
+    body = xmlrpc.client.dumps(({"events": "[]", "next": 0},), methodresponse=True).encode()
+    source.start()
+    for part in (b"TTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n" % len(body), body[:50], body[50:]):
+        time.sleep(2 * live_cluster.RESPONSE_TIMEOUT_S)
+        node.sendall(part)
+    assert eventually(source.take_pending_updates)[0].state == "running"
+
+
+def test_node_that_is_paused_during_a_response_is_noticed(
+    first_poll: tuple[LiveClusterEventSource, socket.socket], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(live_cluster, "STALLED_RESPONSE_TIMEOUT_S", 0.5)
+    source, _ = first_poll
+    source.start()
+    assert eventually(source.take_pending_updates)[0].state == "silent"
+
+
+@pytest.mark.parametrize("state", ["running", "silent"])
+def test_time_to_connect_to_a_distant_node_does_not_affect_its_state(
+    state: str, make_harness: MakeHarness, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    connect = sockets.connect
+    with socket.create_server(("127.0.0.1", 0)) as paused_node:
+
+        def connect_slowly(host: str, port: int, timeout_s: float) -> socket.socket:
+            time.sleep(live_cluster.RESPONSE_TIMEOUT_S)
+            return connect(host, port if state == "running" else paused_node.getsockname()[1], timeout_s)
+
+        monkeypatch.setattr(sockets, "connect", connect_slowly)
+        source = make_harness(lambda since: []).source
+        assert eventually(source.take_pending_updates)[0].state == state
 
 
 def test_malformed_events_are_reported_and_polling_continues(make_harness: MakeHarness) -> None:

@@ -164,7 +164,7 @@ def test_explanation_of_a_job_uses_its_name():
 
 
 def test_fetcher_reads_the_newest_jobs_that_the_node_has_applied():
-    def call(method, id, stale, timeout_s):
+    def call(method, id, stale, **timeouts):
         if id == "deleted":
             raise Fault.named("not_found", "there is no such job")
         return {"job": json.dumps({"task": "pi", "state": "dead", "error": "Error:\n\x1b[2J"})}

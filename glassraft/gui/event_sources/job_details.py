@@ -5,6 +5,7 @@ is. The jobs that changed last are read first.
 """
 
 import json
+import math
 import threading
 from collections.abc import Iterable, Mapping
 from contextlib import suppress
@@ -21,6 +22,12 @@ MAX_PENDING_JOBS: Final = 200
 
 MAX_JOBS_PER_FETCH: Final = 5
 MAX_RESULT_LENGTH: Final = 80
+QUERY_TIMEOUT_S: Final = 2.0
+
+
+def query_node(connection: Connection, method: str, *params: object) -> Any:
+    """Call a node's method, and wait for as long as the response keeps arriving."""
+    return connection.call(method, *params, timeout_s=QUERY_TIMEOUT_S, max_duration_s=math.inf)
 
 
 class JobDetailsFetcher:
@@ -46,7 +53,7 @@ class JobDetailsFetcher:
         found = []
         for id in due:
             with suppress(Fault):  # The job has been deleted, for example.
-                job = json.loads(connection.call("Get", id, True, timeout_s=2.0)["job"])
+                job = json.loads(query_node(connection, "Get", id, True)["job"])
                 found.append(summarise_job(id, job))
         return found
 

@@ -6,6 +6,7 @@ polled too. The polling threads never touch the window.
 """
 
 import json
+import math
 import os
 import queue
 import sys
@@ -36,10 +37,10 @@ from glassraft.gui.event_sources.base import (
     NodeConnectionStatus,
     wall_clock,
 )
-from glassraft.gui.event_sources.job_details import JobDetailsFetcher
+from glassraft.gui.event_sources.job_details import JobDetailsFetcher, query_node
 from glassraft.gui.event_sources.routine_batches import RoutineBatch, are_routine, make_routine_batch
 from glassraft.jobqueue.states import FINISHED_STATES
-from glassraft.rpc.client import Connection, ConnectionFailed
+from glassraft.rpc.client import Connection, ConnectionFailed, KeepWaitingPolicy
 from glassraft.rpc.client_credentials import NO_CREDENTIALS, ClientCredentials
 from glassraft.rpc.xmlrpc_faults import Fault
 from glassraft.util import host_port
@@ -48,8 +49,13 @@ EVENT_POLL_INTERVAL_S = 0.1
 POLL_RETRY_INTERVAL_S = 0.3
 CONNECT_TIMEOUT_S = 0.5
 RESPONSE_TIMEOUT_S = 0.6
+"""Seconds within which a response must begin. Otherwise the node is considered paused."""
+
 UNRESPONSIVE_NODE_TIMEOUT_S = 1.5
 """Response timeout for polling a node that did not respond to the previous poll."""
+
+STALLED_RESPONSE_TIMEOUT_S = 3.0
+"""Seconds without data after which a response that has begun is abandoned. TCP needs time to resend lost packets."""
 
 PROCESS_SUSPENSION_THRESHOLD_S = 0.3
 """Seconds of lateness in a timeout which show that this process was suspended (Ctrl-Z), not that the node is slow."""
@@ -213,10 +219,12 @@ class _NodeEventPoller(threading.Thread):
             return 0.0
         timeout_s = UNRESPONSIVE_NODE_TIMEOUT_S if self.state == "silent" else RESPONSE_TIMEOUT_S
         try:
+            self._connection.connect()
+            now = wall_clock()  # Connecting takes round trips of its own, which must not count as silence.
             more = self._fetch_events(now, timeout_s)
         except ConnectionFailed as error:
             if error.timed_out and error.sent and wall_clock() > now + timeout_s + PROCESS_SUSPENSION_THRESHOLD_S:
-                return 0.0
+                return 0.0  # This process was suspended, or the response stalled. The next poll decides.
             state = _classify_connection_error(error)
             if state == "refusing" and self._last_seq and self._log_path is not None:
                 self._read_unseen_events(self._log_path)
@@ -237,7 +245,13 @@ class _NodeEventPoller(threading.Thread):
     def _fetch_events(self, polled_at: float, timeout_s: float) -> bool:
         """Fetch the node's new events and queue them for the window. Return True if the node may have more."""
         policy = self._policy
-        response = self._connection.call("Events", self._last_seq, timeout_s=timeout_s)
+        response = self._connection.call(
+            "Events",
+            self._last_seq,
+            timeout_s=STALLED_RESPONSE_TIMEOUT_S,
+            max_duration_s=math.inf,
+            silence=KeepWaitingPolicy(timeout_s, timeout_s, lambda: self._connection.is_response_arriving),
+        )
         text, newest_seq = response["events"], int(response["next"])
         policy.record_event_bytes(self.node.id, len(text))
         events = list(map(decode_event, json.loads(text)))
@@ -398,7 +412,7 @@ class _QueueOverviewPoller(threading.Thread):
 
     def _fetch_members(self, node: NodeAddress) -> Iterable[NodeAddress]:
         """Yield the addresses of the cluster's members, as reported by `node`."""
-        addresses = self._get_connection(node).call("State", timeout_s=2.0)["addresses"]
+        addresses = query_node(self._get_connection(node), "State")["addresses"]
         for id, address in addresses.items():
             yield NodeAddress(int(id), *host_port.parse_address(address))
 
@@ -427,13 +441,13 @@ class _QueueOverviewPoller(threading.Thread):
             ):
                 self._summarised_processes.add(process)
                 with suppress(*POLL_REQUEST_ERRORS):
-                    response = self._get_connection(poller.node).call("Entries", timeout_s=2.0)
+                    response = query_node(self._get_connection(poller.node), "Entries")
                     entries += map(EntrySummary._make, json.loads(response["entries"]))
         return entries
 
     def _list_newest_jobs(self, connection: Connection, applied_index: int) -> None:
         """List the newest jobs, and request the results of those that were not finished in the previous list."""
-        response = connection.call("List", json.dumps({"limit": MAX_JOBS_IN_QUEUE_OVERVIEW}), True, timeout_s=2.0)
+        response = query_node(connection, "List", json.dumps({"limit": MAX_JOBS_IN_QUEUE_OVERVIEW}), True)
         known = {job["id"] for job in self._newest_jobs if job["state"] in FINISHED_STATES}
         self._index_before_list, self._index_after_list = applied_index, _fetch_stats(connection)["applied_index"]
         self._newest_jobs = json.loads(response["jobs"])
@@ -442,5 +456,5 @@ class _QueueOverviewPoller(threading.Thread):
 
 
 def _fetch_stats(connection: Connection) -> dict[str, Any]:
-    stats: dict[str, Any] = json.loads(connection.call("Stats", True, timeout_s=2.0)["stats"])
+    stats: dict[str, Any] = json.loads(query_node(connection, "Stats", True)["stats"])
     return stats
