@@ -24,12 +24,13 @@ def cluster_state_to_script(cluster_state: ClusterState, jobs: Iterable[tuple[st
     flight are omitted, because the nodes send them again.
     """
     cluster_state = drop_unimportable_messages(cluster_state)
-    ids = range(1, max(cluster_state.nodes, default=1) + 1)
+    ids = _list_node_ids(cluster_state)
+    names = "" if ids[-1] == len(ids) else f" names={','.join(map(_node_name, ids))}"
     paused = [f"pause n{id}" for id in ids if id in cluster_state.paused]
     waiting = [id for id in ids if cluster_state.node(id).is_waiting_for_removal]
     cut = [f"cut n{src} -> n{dst}" for src in ids for dst in ids if cluster_state.is_cut(src, dst)]
     return [
-        f"cluster {ids[-1]}",
+        f"cluster {len(ids)}{names}",
         *(_script_line_for_node_state(cluster_state, cluster_state.node(id)) for id in ids),
         *(
             _script_line_for_initial_jobs(jobs)
@@ -43,6 +44,14 @@ def cluster_state_to_script(cluster_state: ClusterState, jobs: Iterable[tuple[st
         *paused,
         *cut,
     ]
+
+
+def _list_node_ids(cluster_state: ClusterState) -> list[int]:
+    """Return the IDs of the nodes in order, including members that have reported no events."""
+    ids = set(cluster_state.nodes)
+    for node in cluster_state.nodes.values():
+        ids.update(node.members, node.learners, node.next_index)
+    return sorted(ids) or [1]
 
 
 def drop_unimportable_messages(cluster_state: ClusterState) -> ClusterState:

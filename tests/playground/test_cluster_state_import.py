@@ -2,10 +2,11 @@
 rules."""
 
 from collections.abc import Sequence
+from contextlib import closing
 
 import pytest
 
-from glassraft.events import Fold
+from glassraft.events import Fold, ReplayedNode
 from glassraft.explain import ClusterState, build_loss_scenario
 from glassraft.playground.cluster_state_import import cluster_state_to_script, with_basic_raft_settings
 from glassraft.playground.playground import Playground
@@ -133,3 +134,28 @@ def test_impossible_state_raises_scenario_error(lines: Sequence[str], complaint:
     with pytest.raises(ScenarioError, match=complaint):
         scenario.run(lines[-1])
     scenario.close()
+
+
+@pytest.mark.parametrize("ids", [(11, 12, 13), (1, 2, 4), (2, 30, 100)])
+def test_import_keeps_node_ids_and_adds_no_node(ids: tuple[int, ...]) -> None:
+    nodes = {id: ReplayedNode(id, members=list(ids)) for id in ids}
+    leader, added = ids[0], ids[-1] + 1
+    with closing(Playground(cluster_state_to_script(ClusterState(nodes, running=ids)))) as playground:
+        assert tuple(playground.current.process_states) == ids
+        playground.run_step(f"timeout n{leader}\nflow\nmachine\nadd n{leader} n{added}\nflow")
+        followed = {id: node.leader_id for id, node in replay_events(playground).nodes.items()}
+        assert followed == dict.fromkeys((*ids, added), leader)
+        with pytest.raises(ScenarioError, match=f"there is no n3: the cluster has n{leader}, "):
+            playground.run_step("crash n3")
+
+
+def test_member_without_events_is_imported_as_down() -> None:
+    nodes = {id: ReplayedNode(id, members=[1, 2, 3]) for id in (1, 3)}
+    with closing(Playground(cluster_state_to_script(ClusterState(nodes, running=(1, 3))))) as playground:
+        assert playground.current.process_states == {1: "running", 2: "refusing", 3: "running"}
+
+
+@pytest.mark.parametrize("names", ["n1,n2", "n1,n2,n2", "n1,n2,n2,n3"])
+def test_cluster_needs_one_name_per_node(names: str) -> None:
+    with pytest.raises(ScenarioError, match="names must list 3 different nodes"):
+        Playground([f"cluster 3 names={names}"])

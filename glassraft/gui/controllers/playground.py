@@ -90,7 +90,7 @@ class PlaygroundControls:
 
     def add_node(self) -> str:
         """Start a simulated host, ask the leader to add it to the cluster, and return a status message."""
-        id = len(self._playground.current.process_states) + 1
+        id = max(self._playground.current.process_states) + 1
         self._playground.run_without_delivering_messages("machine", f"add n{self._leader_id()} n{id}")
         return f"n{id} was started as a learner, and will vote once it has caught up"
 

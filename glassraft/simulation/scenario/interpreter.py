@@ -206,7 +206,8 @@ class Scenario:
         known = self.world.nodes
         for name in names:
             if parse_node_id(name) not in known:
-                raise ScenarioError(f"there is no {name}: the cluster has n1 to n{len(known)}")
+                listed = f"n1 to n{len(known)}" if max(known) == len(known) else ", ".join(f"n{id}" for id in known)
+                raise ScenarioError(f"there is no {name}: the cluster has {listed}")
         return [known[parse_node_id(name)] for name in names]
 
     def running(self, names: Sequence[str]) -> list[Node]:

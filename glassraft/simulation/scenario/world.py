@@ -99,12 +99,14 @@ class ScenarioWorld(World):
         components: NodeComponents,
         observer: ScenarioObserver,
         *,
+        member_ids: tuple[int, ...] = (),
         spares: int = 0,
         seed: object = 0,
         record_dir: Path | None = None,
     ) -> None:
         """Create and start the nodes.
 
+        `member_ids` replaces the IDs 1 to `size`.
         `seed` determines all randomness: election timeouts, and which writes survive a power failure.
         `record_dir` is the directory for event files, if any.
         """
@@ -113,7 +115,9 @@ class ScenarioWorld(World):
         self._recorded_cut_links: dict[tuple[int, int], list[tuple[int, int]]] = {}
         """The cut network links that each event file last recorded, by node ID and process start count."""
         self._has_violation = False
-        super().__init__(seed, scenario_settings(size, spares, raft), components, _make_node, record_dir)
+        super().__init__(
+            seed, scenario_settings(size, spares, raft), components, _make_node, record_dir, member_ids=member_ids
+        )
         self.membership_admin = ScriptedMembershipAdmin(self)
 
     def _make_network(self, random: Random) -> ScriptedNetwork:
@@ -201,7 +205,7 @@ class ScenarioWorld(World):
 
     def add_spare_node(self) -> None:
         """Start an additional node that has the next free ID and is not a cluster member."""
-        id = len(self.host_ids) + 1
+        id = max(self.host_ids) + 1
         self.host_ids = (*self.host_ids, id)
         self.addresses = {**self.addresses, id: ("sim", FIRST_PORT + id)}
         self.nodes[id] = self._make_node(self, id, self._make_clock(id), self.random_stream(f"n{id}"))

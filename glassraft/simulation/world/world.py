@@ -82,14 +82,17 @@ class World:
         make_node: NodeFactory,
         record_dir: Path | None = None,
         listener: TranscriptLineCallback | None = None,
+        *,
+        member_ids: Sequence[int] = (),
     ) -> None:
         self.name = f"seed {seed}"
         self.settings = settings
         self.components = components
         self.record_dir = record_dir
         self.listener = listener
-        self.initial_members = tuple(range(1, settings.nodes + 1))
-        self.host_ids = tuple(range(1, settings.nodes + settings.standby_hosts + 1))
+        self.initial_members = tuple(member_ids or range(1, settings.nodes + 1))
+        first_standby = max(self.initial_members) + 1
+        self.host_ids = (*self.initial_members, *range(first_standby, first_standby + settings.standby_hosts))
         """IDs of all hosts, including standby hosts and those removed from the cluster."""
         self.addresses: Mapping[int, Address] = {id: ("sim", FIRST_PORT + id) for id in self.host_ids}
         self._seed = seed

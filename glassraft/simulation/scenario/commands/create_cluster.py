@@ -60,7 +60,7 @@ RAFT_SETTINGS_BY_OPTION: Final[dict[str, tuple[str, Callable[[str, str], Any]]]]
 }
 """Options of the script command `cluster` that change a Raft setting, each with that setting's name and parser."""
 
-NON_RAFT_CLUSTER_OPTIONS: Final = ("leader", "spare", "seed", "broken", "empty_entries", "back_up")
+NON_RAFT_CLUSTER_OPTIONS: Final = ("leader", "names", "spare", "seed", "broken", "empty_entries", "back_up")
 
 
 @scenario_command(
@@ -76,13 +76,15 @@ def create_cluster(scenario: "Scenario", args: list[str]) -> None:
             parse_choice(key, (*NON_RAFT_CLUSTER_OPTIONS, *RAFT_SETTINGS_BY_OPTION), "cluster option")
     if scenario.broken_rule is not None:
         cluster_options["broken"] = scenario.broken_rule
+    size = parse_positive_int(args[0], "the cluster size")
     scenario.take_up(
         partial(
             ScenarioWorld,
-            parse_positive_int(args[0], "the cluster size"),
+            size,
             _build_raft_settings(cluster_options),
             _build_node_components(cluster_options, scenario.student_server),
             scenario,
+            member_ids=_parse_member_ids(cluster_options["names"], size) if "names" in cluster_options else (),
             spares=parse_positive_int(cluster_options["spare"], "spare") if "spare" in cluster_options else 0,
             seed=cluster_options.get("seed", 0),
             record_dir=scenario.record,
@@ -92,6 +94,13 @@ def create_cluster(scenario: "Scenario", args: list[str]) -> None:
     if "leader" in cluster_options:
         with scenario.silence():
             _elect_leader(scenario, cluster_options["leader"])
+
+
+def _parse_member_ids(names: str, size: int) -> tuple[int, ...]:
+    ids = sorted(map(parse_node_id, names.split(",")))
+    if not len(ids) == len(set(ids)) == size:
+        raise ScenarioError(f"names must list {size} different nodes, not {names!r}")
+    return tuple(ids)
 
 
 def _build_raft_settings(cluster_options: dict[str, str]) -> Settings:
