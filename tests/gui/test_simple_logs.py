@@ -162,3 +162,4 @@ def test_entries_have_large_type(size, nodes, font_size):
     picture = draw_logs(load(script), find_logs_box(size, nodes), shows_details=False)
     fonts = [shape.font for shape in picture.shapes if shape.key.startswith("row 1 0 ")]
     assert [FONTS[font].size for font in fonts] == [font_size] * 3
+    assert [FONTS[font].weight == "semibold" for font in fonts] == [True, False, False], "only the term is bold"

@@ -319,7 +319,7 @@ def summarise_script(*lines):
         ),
         (
             ["cluster 3 leader=n1", "propose n1 x", "take w n1", "crash n1", "timeout n2"],
-            "n2 is the leader .* Job x has survived: .* A worker is running it",
+            "n2 is the leader .* Job x has survived: (?!.*worker)",
         ),
         (
             [*PARTITION_WITH_TWO_LEADERS],

@@ -6,17 +6,20 @@ from dataclasses import replace
 import pytest
 
 from glassraft.events import ReplayedNode, decode_event
+from glassraft.gui.drawing.shapes import ZOrder
 from glassraft.gui.drawing.theme import LIGHT_THEME
 from glassraft.gui.event_sources.base import NodeConnectionStatus
 from glassraft.gui.scene.cluster_diagram import cluster_panel
 from glassraft.gui.scene.render_context import RenderContext, WindowCapabilities
-from glassraft.gui.scene.simple import simple_view
+from glassraft.gui.scene.simple import queue_panel, simple_view
 from glassraft.gui.scene.simple.hints import LINK_FAULT_WATCH_S, Action
 from glassraft.gui.state.cluster_model import ClusterModel
 from glassraft.gui.state.playground_state import PlaygroundDisplayState
-from glassraft.gui.state.submission_steps import RETRY_EXPECTED_S
+from glassraft.gui.state.submission_steps import RETRY_EXPECTED_S, find_followed_submission
 from glassraft.gui.state.submissions import Submission
+from glassraft.gui.state.summary import RecentEvent
 from glassraft.gui.state.view_state import ViewState
+from glassraft.narration.node_records import NodeStarted, StartFailed
 from glassraft.playground.playground import Playground
 from glassraft.replica.replica import COMMIT_OR_READ_TIMEOUT_S
 from tests.gui.event_streams import EventScript
@@ -60,10 +63,54 @@ def test_steps_keep_their_words_when_ticked_off_and_outlast_the_job_and_its_lead
     assert "n1" not in after[-1], "a killed node does not respond"
 
 
-@pytest.mark.parametrize("script", [f"{FIVE_NODES}; {FINISHED_JOB}; crash n1", f"{LOST_AND_RETRIED}; crash n2"])
+@pytest.mark.parametrize("script", [f"{FIVE_NODES}; {FINISHED_JOB}; crash n1", LOST_AND_RETRIED])
 def test_finished_steps_disappear_when_a_later_leader_is_elected(script):
     assert list_steps(script)
-    assert list_steps(f"{script}; timeout n3") == []
+    assert list_steps(f"{script}; crash n2; timeout n3") == []
+
+
+def is_followed(model):
+    return find_followed_submission(model, model, None) is not None
+
+
+@pytest.mark.parametrize("fault", ["crash n4", "crash n4; restart n4", "restart n1; crash n1", "cut n3 | n4; heal"])
+def test_interrupted_steps_yield_to_a_fault_after_the_retry(fault):
+    assert not is_followed(show(f"{LOST_AND_RETRIED}; {fault}").model)
+
+
+@pytest.mark.parametrize(("shown", "has_steps"), [("", True), ("; run 1; crash n4; run 1", False)])
+def test_rewound_steps_yield_only_to_a_fault_before_the_displayed_time(shown, has_steps):
+    present = show(f"{LOST_AND_RETRIED}; run 1; crash n4; run 2").model
+    model = show(LOST_AND_RETRIED + shown).model
+    model.discard_history_and_display_state()
+    assert (find_followed_submission(model, present, None) is not None) == has_steps
+
+
+def test_interrupted_steps_yield_to_a_pause_and_do_not_return():
+    model = show(f"{LOST_AND_RETRIED}; run 1").model
+    for state in ("silent", "running"):
+        model.now += 2
+        model._apply_node_connection_status(NodeConnectionStatus(4, state, model.now))
+        assert not is_followed(model)
+
+
+@pytest.mark.parametrize(
+    "script",
+    [
+        f"{LOST_AND_RETRIED}; restart n1; run 11",
+        f"{FIVE_NODES}; {KILL_AT_ONE_COPY}; timeout n2; crash n4",
+        f"{FIVE_NODES}; cut n1 | n2 n3 n4 n5; submit c n1 x; timeout n2; again c n2; heartbeat n2; heal; run 1",
+    ],
+)
+def test_interrupted_steps_outlast_a_repair_and_a_fault_before_the_retry(script):
+    assert is_followed(show(script).model)
+
+
+def test_copies_that_arrive_after_a_kill_are_counted_separately():
+    killed = f"{FIVE_NODES}; hold n1 -> *; submit c n1 x; crash n1"
+    step = "failed: n1 was killed at 1 of 5 copies, before the commit."
+    assert list_steps(killed)[0] == step
+    assert list_steps(f"{killed}; release n1 -> *")[0] == f"{step} Its messages still reached 4 more nodes."
 
 
 def test_steps_stay_through_a_second_election_while_the_client_retries():
@@ -183,6 +230,46 @@ def test_hints_invite_the_early_kill_then_a_partition_then_the_logs():
     partition = f"{early_kill}; cut n1 | n2; heal"
     actions = [choose_action(show(script)) for script in (first_job, early_kill, partition)]
     assert actions == [Action.SUBMIT_AND_KILL, Action.PARTITION, Action.READ_LOG]
+
+
+def test_hints_invite_a_pause_only_on_a_real_cluster():
+    idle = show(f"{FIVE_NODES}; {FINISHED_JOB}")
+    context = show(f"{FIVE_NODES}; {FINISHED_JOB}; hold n1 -> *; propose n1 y", is_button=False)
+    context.model.submissions.recent[-1].was_slowed = True
+    context.model.leader.slow_index = context.model.leader.last_index
+    assert (choose_action(idle), choose_action(context)) == (Action.SUBMIT_AND_KILL, Action.KILL_LEADER_NOW)
+    idle.model.leader.is_simulated = False
+    context.model.leader.is_simulated = False
+    assert (choose_action(idle), choose_action(context)) == (Action.SUBMIT_AND_PAUSE, Action.PAUSE_NOW)
+
+
+@pytest.mark.parametrize(
+    ("record", "text"),
+    [
+        (NodeStarted(1, True, 4321, "1.2.3", "abrupt"), "n1 restarts after a crash."),
+        (StartFailed(1, 4321, "1.2.3", "its port is in use"), "n1 fails to start: its port is in use."),
+    ],
+)
+def test_main_sentence_has_no_process_id_or_version(record, text):
+    assert RecentEvent(1, 0.0, record).text == text
+    assert "process 4321 (version 1.2.3)" in record.text
+
+
+@pytest.mark.parametrize("width", [358, 580])
+@pytest.mark.parametrize(("kills", "has_quorum"), [("crash n1", True), ("crash n1; crash n2; crash n3", False)])
+def test_queue_says_that_no_result_can_be_recorded_only_without_a_quorum(kills, has_quorum, width):
+    drawing = queue_panel.draw(replace(show(f"{FIVE_NODES}; propose n1 x; take w n1; {kills}"), width=width))
+    assert any("no result can be recorded" in getattr(shape, "text", "") for shape in drawing.shapes) != has_quorum
+    assert list(find_text_problems(drawing, width, 250)) == []
+
+
+def test_role_label_masks_the_lines_behind_it():
+    drawing = cluster_panel.draw(replace(show(f"{FIVE_NODES}; cut n1 n2 | n3 n4 n5"), height=600))
+    shapes = {shape.key: shape for shape in drawing.shapes}
+    label, mask = shapes["n1 caption"], shapes["n1 caption mask"]
+    assert shapes["side 0"].layer <= ZOrder.LINKS < mask.layer < label.layer
+    assert mask.x1 - mask.x0 > measure_widest_font(label.text, label.font)
+    assert mask.y0 < label.y < mask.y1
 
 
 def test_last_hint_leads_to_the_lessons():

@@ -57,6 +57,10 @@ def _can_kill_before_commit(truth: Truth, id: str) -> bool:
     return truth.leader.id == int(id) and _can_replace_leader(truth) and is_still_uncommitted
 
 
+def _can_hold_entry(truth: Truth) -> bool:
+    return truth.context.features.is_live and truth.history.setting not in ("playground", "landing")
+
+
 def _can_isolate_leader(truth: Truth, id: str) -> bool:
     if _is_run_by_hand(truth) or _is_killed(truth, None):
         return False
@@ -164,6 +168,12 @@ CONDITIONS_BY_PATTERN: dict[str, Callable[..., bool]] = {
     r"Watch which nodes still reach a majority": lambda truth: bool(truth.cut_links),
     r"Submit another job, and kill the leader at one copy": _can_kill_next_submission,
     r"Click n(\d+) now, to kill it before the commit": _can_kill_before_commit,
+    r"Submit a job, click “Pause” at one copy, and kill the leader": lambda truth: (
+        _can_hold_entry(truth) and _can_kill_next_submission(truth)
+    ),
+    r"Click “Pause”, and then n(\d+) to kill it before the commit": lambda truth, id: (
+        _can_hold_entry(truth) and _can_kill_before_commit(truth, id)
+    ),
     r"Right-click n(\d+) and isolate it, to partition the network": _can_isolate_leader,
     r"Right-click a node and open its log, to read what it did": lambda truth: (
         truth.history.setting in ("live", "late")

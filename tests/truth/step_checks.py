@@ -100,11 +100,14 @@ def check_respond(step: steps.RespondStep, truth: Truth) -> None:
 def check_interruption(step: steps.InterruptionStep, truth: Truth) -> None:
     entry = _find_entry(step, truth)
     assert not is_committed_in_own_term(entry, truth)
-    assert step.copy_count == sum(_had_entry_in_its_term(id, entry, truth) for id in truth.nodes)
+    assert step.copy_count + step.late_copy_count == sum(_had_entry_in_its_term(id, entry, truth) for id in truth.nodes)
     assert step.voter_count == len(truth.nodes)
     states = [state for state in _list_states(step.leader, truth) if state.ts >= entry.appended_at]
     if step.cause == "killed":
         assert any((state.process, state.role, state.term) == ("killed", "leader", step.term) for state in states)
+        killed_at = next(state.ts for state in states if state.process == "killed")
+        before = truth.history.at(killed_at - 1e-6)
+        assert step.copy_count >= sum(_had_entry_in_its_term(id, entry, before) for id in before.nodes)
     else:
         is_replaced = any(truth.nodes[id].term >= term > step.term for term, id in truth.history.leaders.items())
         assert step.cause == "deposed"

@@ -148,6 +148,8 @@ def _word_job(job: JobProgress, cause: str | None, attempt: int | None, truth: T
         retry = "waits for a delay to pass" if job.state == "scheduled" else "has not started yet"
         return f"failed{f' in attempt {attempt}' if attempt else ''}{FAILURES[cause]}. Its retry {retry}."
     safety = _word_safety(job, truth)
+    if safety.startswith("has survived") and job.state not in FINISHED_STATES:
+        return safety
     if job.state == "running" and not job.is_claim_recent:
         start = "is committed, and a worker holds a lease on it." if safety.startswith("is committed") else safety
         return f"{start} If its worker dies, it can run again when the lease expires."

@@ -35,9 +35,12 @@ class Font:
 FONTS: Mapping[str, Font] = {
     "brand": Font("sans", 19, "semibold"),
     "title": Font("sans", 24, "semibold"),
+    "title regular": Font("sans", 24, "medium"),
     "entry": Font("sans", 32, "semibold"),
+    "entry regular": Font("sans", 32, "medium"),
     "panel": Font("sans", 13, "semibold"),
     "node": Font("sans", 20, "semibold"),
+    "node regular": Font("sans", 20, "medium"),
     "node small": Font("sans", 15, "semibold"),
     "term": Font("mono", 12, "medium"),
     "term small": Font("mono", 10, "medium"),
@@ -54,6 +57,7 @@ FONTS: Mapping[str, Font] = {
     "mono": Font("mono", 11),
     "cell": Font("mono", 11, "semibold"),
     "tiny": Font("mono", 9, "semibold"),
+    "tiny regular": Font("mono", 9),
     "count": Font("mono", 20, "semibold"),
 }
 

@@ -42,6 +42,8 @@ class JobProgress(Statement):
                 in_attempt = f" in attempt {self.attempt}" if self.attempt else ""
                 retry = "has not started yet" if self.state == "ready" else "waits for a delay to pass"
                 return f"{job} failed{in_attempt}{reason}. Its retry {retry}."
+            case "waiting" | "scheduled" | "ready" | "running" if self._has_survived:
+                return self._safety  # Workers and leases would distract from what Raft has done.
             case "waiting":
                 return f"{self._safety} It waits for other jobs to finish."
             case "scheduled":
@@ -68,9 +70,13 @@ class JobProgress(Statement):
                 assert_never(self.state)
 
     @property
+    def _has_survived(self) -> bool:
+        return self.new_leader is not None and self.origin in ("own leader", None)
+
+    @property
     def _lease(self) -> str:
         """The first sentence about a leased job. The outcome of a change of leader has priority."""
-        if self.new_leader is not None or self.origin in ("retry", "later leader"):
+        if self.origin in ("retry", "later leader"):
             return self._safety
         return f"Job {self.name} is committed, and a worker holds a lease on it."
 

@@ -12,6 +12,7 @@ from glassraft.gui.state.cluster_model import ClusterModel
 from glassraft.gui.state.replication_rounds import Round
 from glassraft.gui.state.submissions import Interruption, Submission
 from glassraft.narration.statement import Statement
+from glassraft.util.plurals import format_count
 
 Mark = Literal["pending", "done", "failed"]
 
@@ -69,11 +70,16 @@ class InterruptionStep(Step):
     cause: Interruption
     copy_count: int
     voter_count: int
+    late_copy_count: int = 0
+    """The copies that arrived afterwards. `copy_count` does not include them."""
 
     @property
     def text(self) -> str:
         copies = f"{self.copy_count} of {self.voter_count} copies"
-        return f"n{self.leader} {INTERRUPTION_PHRASES[self.cause]} at {copies}, before the commit."
+        text = f"n{self.leader} {INTERRUPTION_PHRASES[self.cause]} at {copies}, before the commit."
+        if self.late_copy_count:
+            text += f" Its messages still reached {format_count(self.late_copy_count, 'more node')}."
+        return text
 
 
 @dataclass(frozen=True, slots=True)
@@ -123,6 +129,7 @@ def find_followed_submission(model: ClusterModel, present: ClusterModel, round: 
     """Return the first attempt of the latest request in `model`, or of the request that is drawn arriving in `round`.
 
     `present` may be ahead of `model`. It reveals that a request is a retry before the displayed events do.
+    A request that needed a retry is followed until the next fault, because its steps explain the old leader's repair.
     """
     if model.now < model.rounds.crowded_until:
         return None
@@ -133,7 +140,20 @@ def find_followed_submission(model: ClusterModel, present: ClusterModel, round: 
     else:
         return None
     known = present.submissions.find(latest.log_index, latest.term) or latest
-    return next(iter(model.submissions.list_attempts(known.request)), latest)
+    first, *retries = model.submissions.list_attempts(known.request) or [latest]
+    response_times = [each.acknowledged_at for each in retries if each.acknowledged_at is not None]
+    if response_times and _has_fault_since(model, present, max(response_times)):
+        return None
+    return first
+
+
+def _has_fault_since(model: ClusterModel, present: ClusterModel, at: float) -> bool:
+    """Return whether a node was killed, stopped or paused, or a link got a fault, between `at` and the model's time."""
+    times = [] if model.link_fault_at is None else [model.link_fault_at]
+    for timeline in present.timelines.values():  # A rewound model has no timelines from before its checkpoint.
+        times += [marker.ts for marker in timeline.markers if marker.kind in ("killed", "stopped")]
+        times += [span.start for span in timeline.spans if span.paused]
+    return any(at <= ts <= model.now for ts in times)
 
 
 def _is_request_arriving(model: ClusterModel, round: Round) -> bool:
@@ -175,8 +195,9 @@ def list_steps(model: ClusterModel, submission: Submission) -> Sequence[Step]:
     voter_count = submission.voter_count
     cause = submission.interruption
     if cause is not None and not submission.is_committed_in_own_term:
+        copy_count = len(submission.holders - submission.late_holders)
         return [
-            InterruptionStep(*entry, "failed", cause, len(submission.holders), voter_count),
+            InterruptionStep(*entry, "failed", cause, copy_count, voter_count, len(submission.late_holders)),
             _describe_missing_response(submission),
             _describe_survival(model, submission),
             *_describe_retry(model, submission),

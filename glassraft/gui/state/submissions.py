@@ -37,6 +37,8 @@ class Submission:
     appended_at: float = 0.0
     holders: set[int] = field(default_factory=set)
     """The nodes that appended the entry in its own term."""
+    late_holders: set[int] = field(default_factory=set)
+    """The holders that appended it only after the leader's interruption."""
     request: str | None = None
     """The ID that all attempts of one request share. Nodes report it only for the window's button."""
     was_slowed: bool = False
@@ -73,7 +75,7 @@ class Submission:
         is_from_leader = node.id == self.leader
         match event:
             case records.Append() if is_own_term and node.term_at(self.log_index) == self.term:
-                self.holders.add(node.id)
+                self._record_copy(node.id)
             case records.Submission() if is_own_term and event.index == self.log_index:
                 self.request = event.request
             case records.SlowReplication() if is_own_term and event.index == self.log_index:
@@ -87,6 +89,11 @@ class Submission:
                 self._record_response(event)
             case records.Role() if is_from_leader or (node.role == "leader" and node.term > self.term):
                 self.interruption = self.interruption or "deposed"
+
+    def _record_copy(self, id: int) -> None:
+        if self.interruption is not None and id not in self.holders:
+            self.late_holders.add(id)
+        self.holders.add(id)
 
     def _record_response(self, event: records.Answer) -> None:
         self.may_have_failed |= event.outcome != "ok"

@@ -24,6 +24,7 @@ from glassraft.gui.state.submission_steps import is_retry_expected, name_created
 from glassraft.gui.state.submissions import Submission
 from glassraft.narration.narrator import EventSentence
 from glassraft.narration.node_and_job_wording import NODE_STATE_LABELS
+from glassraft.narration.node_records import NodeStarted, StartFailed
 from glassraft.narration.statement import Statement
 
 SIDE_EFFECT_DISPLAY_S: Final = 20.0
@@ -44,7 +45,10 @@ class Summary(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class RecentEvent(Statement):
-    """A statement from the event list about the wall-clock time `at`, with its node as the subject."""
+    """A statement from the event list about the wall-clock time `at`, with its node as the subject.
+
+    It leaves the process ID and the version to the logs.
+    """
 
     node: int
     at: float
@@ -52,7 +56,14 @@ class RecentEvent(Statement):
 
     @property
     def text(self) -> str:
-        return f"n{self.node} {self.statement.text}."
+        match self.statement:
+            case NodeStarted() as start:
+                predicate = replace(start, pid=None, version=None).text
+            case StartFailed(reason=reason):
+                predicate = f"fails to start: {reason}"
+            case _:
+                predicate = self.statement.text
+        return f"n{self.node} {predicate}."
 
 
 def summarise(

@@ -343,6 +343,8 @@ def _draw_node_caption(context: RenderContext, layout: NodeRingLayout, id: int, 
     has_crown = context.is_leader(id) or is_paused_leader
     x, y = layout.caption_centre(id, width, has_crown=has_crown)
     x = max(width / 2 + 9, min(context.width - 9 - width / 2, x))
+    mask = Box(x - width / 2 - 3, y - 7, x + width / 2 + 3, y + 8)
+    yield Rect(f"n{id} caption mask", *mask, context.theme.panel, layer=ZOrder.MASKS)
     yield Text(f"n{id} caption", x, y, text, context.theme.muted, "label", "center")
 
 

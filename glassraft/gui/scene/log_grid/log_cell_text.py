@@ -21,11 +21,23 @@ MIN_CELL_WIDTH_FOR_TERM_PREFIX = 70.0
 MARKER_WIDTH = 9.0
 """The space at the right end of each cell for a matchIndex or nextIndex marker."""
 
-JOB_NAME_FONT_BY_TEXT_LINES = {1: "strong", 2: "large strong", 3: "node"}
+JOB_NAME_FONT_BY_TEXT_LINES = {1: "label", 2: "large", 3: "node regular"}
 """The font of a cell that shows only a job's name."""
 
-SIMPLE_FONTS: Final = ("entry", "title", "node", "larger strong", "large strong", "lesson strong", "strong", "cell")
-"""The fonts of the simple view's cells, largest first."""
+LABEL_FONT_BY_TERM_FONT: Final = {
+    "entry": "entry regular",
+    "title": "title regular",
+    "node": "node regular",
+    "larger strong": "larger",
+    "large strong": "large",
+    "lesson strong": "lesson",
+    "strong": "label",
+    "cell": "mono",
+}
+"""A label has the size of its term, but only the term is bold, because Raft compares logs by their terms."""
+
+SIMPLE_FONTS: Final = tuple(LABEL_FONT_BY_TERM_FONT)
+"""The fonts of the simple view's terms, largest first. Cells are measured in them, which leaves a label some margin."""
 
 LINE_HEIGHT_PER_FONT_SIZE: Final = 1.1
 PADDING: Final = 3.0
@@ -117,7 +129,8 @@ def draw_simple_text(
         right = term_right
     if not label.action and label.short_subject == f"t{term}":  # A lesson has named the job after its term.
         return
-    fonts = [*SIMPLE_FONTS[SIMPLE_FONTS.index(style.font) :], "tiny"]
+    term_fonts = SIMPLE_FONTS[SIMPLE_FONTS.index(style.font) :]
+    fonts = [*(LABEL_FONT_BY_TERM_FONT[font] for font in term_fonts), "tiny regular"]
     lines = _list_wordings(label, has_two_lines=style.label_lines > 1)
     for i, (name, wordings) in enumerate(lines.items()):
         choices = [(text, font) for font in fonts for text in wordings]
@@ -146,7 +159,7 @@ def draw_detailed_text(
         left += context.measure(term_text, "cell") + 2
         right -= MARKER_WIDTH * context.shows("progress")
     lines = _list_wordings(label, has_two_lines=cells.text_lines > 1)
-    fonts = ["mono" if label.is_bookkeeping else "strong" if cells.text_lines == 3 else "cell", "tiny"]
+    fonts = ["label" if cells.text_lines == 3 and not label.is_bookkeeping else "mono", "tiny regular"]
     if not label.action:
         fonts.insert(0, JOB_NAME_FONT_BY_TEXT_LINES[cells.text_lines])
     with_task = f"{label.subject} {label.task}" if label.task and label.action == "submit" else ""

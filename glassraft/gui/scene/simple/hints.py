@@ -50,6 +50,8 @@ class Action(Enum):
     KILL_LEADER_DURING_JOB = "{click} the leader to kill it before job {job} finishes."
     SUBMIT_AND_KILL = "Submit another job, and kill the leader at one copy."
     KILL_LEADER_NOW = "{click} {node} now, to kill it before the commit."
+    SUBMIT_AND_PAUSE = "Submit a job, click “Pause” at one copy, and kill the leader."
+    PAUSE_NOW = "{click} “Pause”, and then {node} to kill it before the commit."
     PARTITION = "{right_click} {node} and isolate it, to partition the network."
     READ_LOG = "{right_click} a node and open its log, to read what it did."
     OPEN_LESSONS = "{click} “Lessons” to learn Raft's rules step by step."
@@ -146,7 +148,7 @@ def _choose_early_kill(context: RenderContext, summary: Summary) -> Hint | None:
     leader = context.latest_cluster_model.node(copies.entry.leader)
     is_slow = context.playground_step is not None or leader.slow_index == copies.entry.log_index
     if is_slow and leader.commit_index < copies.entry.log_index and _is_early_kill_next(context):
-        return Hint(Action.KILL_LEADER_NOW, leader.id)
+        return Hint(Action.KILL_LEADER_NOW if leader.is_simulated else Action.PAUSE_NOW, leader.id)
     return None
 
 
@@ -219,7 +221,7 @@ def _choose_experiment(context: RenderContext, leader: ReplayedNode) -> Hint | N
         return None  # They are starting. Another fault has to wait for them.
     can_kill = context.features.can_control_nodes
     if can_kill and _is_early_kill_next(context):
-        return Hint(Action.SUBMIT_AND_KILL)
+        return Hint(Action.SUBMIT_AND_KILL if leader.is_simulated else Action.SUBMIT_AND_PAUSE)
     end_leader = Hint(Action.KILL_LEADER) if can_kill else Hint(Action.STOP_BY_HAND, leader.id)
     can_replace_leader = _can_replace_leader(model)
     if can_replace_leader and len(model.leader_changes.leaders_by_term) < 2:

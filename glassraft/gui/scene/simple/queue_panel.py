@@ -12,6 +12,7 @@ from glassraft.gui.scene.history import playback_controls
 from glassraft.gui.scene.render_context import RenderContext
 from glassraft.gui.state.job_cards import CardStyle, JobCard, JobCount, make_job_card
 from glassraft.gui.state.recent_jobs import RecentJob
+from glassraft.gui.state.summary import compute_quorum_status
 
 
 class _Column(NamedTuple):
@@ -52,9 +53,7 @@ RECENT_CHANGE_S: Final = 1.0
 def draw(context: RenderContext) -> DisplayList:
     theme = context.theme
     shapes: list[Shape] = [Text("title", MARGIN, 20, "Job queue", theme.ink, "panel")]
-    note, room = "built by applying the committed entries", context.width - 130
-    if context.measure(note, "label") <= room:
-        shapes.append(Text("note", context.width - 17, 20, note, theme.muted, "label", "e"))
+    shapes += _draw_caption(context)
     cards = place_cards(context)
     shapes += _draw_column_titles(context, count_jobs(context, len(cards)))
     jobs = context.model.metrics.jobs
@@ -68,6 +67,18 @@ def draw(context: RenderContext) -> DisplayList:
         shapes += _draw_card(context, placed._replace(box=box), is_about_to_move=is_about_to_move)
         areas.append(ClickableArea(("job", placed.card.id), box))
     return DisplayList(tuple(shapes), tuple(areas))
+
+
+def _draw_caption(context: RenderContext) -> Iterator[Text]:
+    """Draw the longest wording that fits. Without a quorum, it explains why a job outlasts its usual duration."""
+    if compute_quorum_status(context.model).is_lost:
+        wordings = ["without a quorum, no result can be recorded", "no result can be recorded"]
+        ink = context.theme.warning
+    else:
+        wordings = ["built by applying the committed entries"]
+        ink = context.theme.muted
+    if fitting := [text for text in wordings if context.measure(text, "label") <= context.width - 130]:
+        yield Text("note", context.width - 17, 20, fitting[0], ink, "label", "e")
 
 
 def place_cards(context: RenderContext) -> Sequence[PlacedCard]:
