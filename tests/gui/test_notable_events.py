@@ -5,7 +5,9 @@ from dataclasses import replace
 import pytest
 
 from glassraft.gui.drawing.shapes import Text
+from glassraft.gui.event_sources.base import NodeConnectionStatus
 from glassraft.gui.scene.simple import simple_view
+from glassraft.gui.state.event_ranking import rank_events, shorten
 from glassraft.gui.state.submission_steps import FINISHED_STEPS_DISPLAY_S
 from glassraft.site.app.summary_text import describe_summary
 from tests.gui.simulated_viewing import watch_leader_kill
@@ -14,6 +16,7 @@ from tests.gui.test_what_if import CHECK_QUORUM, DENIED, ONE_CUT_LINK, read_afte
 from tests.gui.text_fit import find_text_problems
 
 EXPIRY = "take w n1; wait 3; heartbeat n1"
+ISOLATED = "n1 was isolated from the network."
 FAILOVER = f"{FIVE_NODES}; crash n1; timeout n2; restart n1; heartbeat n2"
 
 
@@ -25,7 +28,15 @@ def list_events(script):
     ("script", "expected"),
     [
         (f"{FIVE_NODES}; {FINISHED_JOB}", []),
-        (DENIED, ["n1 was killed.", "n2 and n3 denied n4 a vote: n4's log was behind."]),
+        (
+            DENIED,
+            [
+                "A partition cut off n4 and n5 from the others.",
+                "n1 was killed.",
+                "The partition of n4 and n5 ended.",
+                "n2 and n3 denied n4 a vote: n4's log was behind.",
+            ],
+        ),
         (
             f"{FIVE_NODES}; crash n2; propose n1 x; take w n1; restart n2; heartbeat n1",
             [
@@ -36,18 +47,46 @@ def list_events(script):
         ),
         (
             f"{FIVE_NODES}; transfer n1 n2",
-            ["n1 stepped down in a leadership transfer.", "n2 was elected leader of term 2."],
+            [
+                "n1 was asked to transfer its leadership to n2.",
+                "n1 stepped down in a leadership transfer.",
+                "n2 was elected leader of term 2.",
+            ],
         ),
         (f"{CHECK_QUORUM}; heartbeat n1; crash n1; timeout n2", ["n1 was killed."]),
         (f"{FIVE_NODES}; remove n1 n2", ["n2 was removed from the cluster, which left 4 voters."]),
-        (f"{FIVE_NODES}; cut n1; remove n1 n2", []),
+        (f"{FIVE_NODES}; cut n1; remove n1 n2", [ISOLATED]),
+        (f"{FIVE_NODES}; heal", []),
+        (f"{FIVE_NODES}; cut n1; heal; cut n1", [ISOLATED, "n1's isolation ended.", ISOLATED]),
+        (f"{FIVE_NODES}; cut n1 -> n2; heal", ["The network was cut from n1 to n2.", "The cut from n1 to n2 ended."]),
+        (
+            f"{FIVE_NODES}; cut n2; timeout n2; timeout n2; heal",
+            ["n2 was isolated from the network.", "n2's isolation ended; its term had risen to 3."],
+        ),
+        (
+            f"{FIVE_NODES}; cut n1; crash n1 n2; restart n1",
+            [ISOLATED, "n1 was killed.", "n2 was killed.", "n1 restarted as a follower, as every node does."],
+        ),
+        (f"{FIVE_NODES}; pause n2; resume n2", ["n2 stopped responding.", "n2 responded again."]),
+        (
+            f"{FIVE_NODES}; cut n4; cut n5; propose n1 x; heal; heartbeat n1",
+            [
+                "n4 and n5 were isolated from the network.",
+                "The isolation of n4 and n5 ended.",
+                "n4 and n5 caught up with n1's log.",
+            ],
+        ),
         (
             f"{FIVE_NODES}; crash n5; propose n1 x; {EXPIRY}; {EXPIRY}",
-            ["n5 was killed.", "The lease on job x was not renewed, and expired."],
+            ["n5 was killed.", "The worker of job x fell silent, so its lease expired."],
         ),
         (
             f"{ONE_CUT_LINK}; crash n5; run 3",
-            ["n3, n4 and n5 denied n2 a vote: they still had a leader.", "n5 was killed."],
+            [
+                "The network was cut between n1 and n2.",
+                "n3, n4 and n5 denied n2 a vote: they still had a leader.",
+                "n5 was killed.",
+            ],
         ),
     ],
 )
@@ -58,7 +97,28 @@ def test_notable_events_are_listed_once_and_in_order(script, expected):
 def test_elections_of_an_isolated_leader_do_not_displace_its_step_down():
     events = list_events(f"{CHECK_QUORUM}; cut n1; run 6")
     assert "n1 stepped down: no majority had responded." in events
-    assert len(events) == 2
+    assert len(events) == 3
+
+
+def test_link_fault_stays_listed_only_while_it_is_in_force():
+    script = f"{FIVE_NODES}; cut n1; crash n2 n3 n4; restart n2; restart n3"
+    assert list_events(script)[0] == ISOLATED
+    assert ISOLATED not in list_events(f"{script}; heal")
+
+
+@pytest.mark.parametrize(("delay_s", "expected"), [(29, 0), (31, 1)])
+def test_action_outlasts_only_the_events_that_follow_it_soon(delay_s, expected):
+    kill, election = show(f"{FIVE_NODES}; crash n1; timeout n2").notable_events
+    events = [kill, replace(election, at=kill.at + delay_s)]
+    assert shorten(rank_events(events, None), 1) == [events[expected]]
+
+
+@pytest.mark.parametrize(("silent_s", "line_count"), [(0.014, 0), (1.5, 2)])
+def test_brief_silence_leaves_no_line(silent_s, line_count):
+    model = show(FIVE_NODES).model
+    for state, at in [("silent", model.now + 1), ("running", model.now + 1 + silent_s)]:
+        model.apply_history_item(at, NodeConnectionStatus(2, state, at), animate=False)
+    assert len(model.notable_events.list_latest()) == line_count
 
 
 def test_finished_steps_yield_to_events_after_time_to_read():
@@ -92,14 +152,16 @@ def test_rewinding_hides_later_events():
         assert viewing.playback.list_notable_events() == expected
 
 
-def test_low_panel_drops_the_oldest_events_and_keeps_its_font():
+def test_low_panel_keeps_the_latest_action_and_its_font():
     context = show(FAILOVER)
     events = [event.text for event in context.notable_events]
     counts = []
     for height in (300, 226):
         drawn = simple_view.draw(replace(context, height=height))
         lines = [each for each in drawn.shapes if isinstance(each, Text) and each.key.startswith("event")]
-        assert [line.text for line in lines] == events[-len(lines) :]
+        texts = [line.text for line in lines]
+        assert texts == [text for text in events if text in texts]
+        assert "n1 restarted as a follower, as every node does." in texts
         assert {line.font for line in lines} == {simple_view.LARGE_STYLE.font}
         assert not list(find_text_problems(drawn, context.width, height))
         counts.append(len(lines))

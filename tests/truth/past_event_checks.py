@@ -1,6 +1,9 @@
 """Checks of the simple view's list of past events."""
 
+from itertools import pairwise
+
 from glassraft.gui.state import past_statements as past
+from glassraft.gui.state.link_statements import PastLinkChange
 from glassraft.raft.messages import RequestVoteReply
 from tests.truth.registry import check, checks, each_frame
 from tests.truth.state import Truth
@@ -18,6 +21,35 @@ def check_past_events(truth: Truth) -> None:
 @checks(past.PastProcessChange, past.PastElection, past.PastStepDown, past.PastLogRepair)
 def check_fact(event: past.PastEvent, truth: Truth) -> None:
     check(event.fact, truth.history.at(event.at, event.node))
+
+
+@checks(past.PastCatchUps)
+def check_catch_ups(event: past.PastCatchUps, truth: Truth) -> None:
+    for repair in event.repairs:
+        assert repair.fact.leader == event.node
+        check_fact(repair, truth)
+
+
+@checks(past.PastTransfer)
+def check_transfer(event: past.PastTransfer, truth: Truth) -> None:
+    targets = [state.transfer_target for state in truth.history.at(event.at).steps(event.node)]
+    assert ((event.target, None) if event.is_abandoned else (None, event.target)) in pairwise(targets)
+
+
+@checks(PastLinkChange)
+def check_link_change(change: PastLinkChange, truth: Truth) -> None:
+    """A script can change the links several times at one moment, so any state of that moment may match."""
+    then = truth.history.at(change.at)
+    states = [then.cut_links, *(links for since, links in truth.history.cuts if since == change.at)]
+    assert any(all((each in cut) == (change.kind == "cut") for each in change.directions) for cut in states)
+    if change.kind == "cut":
+        for group in change.groups:
+            others = {node.id for node in then.running if node.id in truth.context.model.voters} - set(group)
+            border = {(id, other) for id in group for other in others if other in then.nodes[id].voters}
+            assert any(border <= cut for cut in states)
+    if change.risen_term is not None:
+        id, term = change.risen_term
+        assert any((state.role, state.term) == ("candidate", term) for state in truth.history.states[id])
 
 
 @checks(past.PastMembershipChange)

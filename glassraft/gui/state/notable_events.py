@@ -1,9 +1,10 @@
-"""The events that the simple view lists, such as kills, elections and denied votes.
+"""The events that the simple view lists, such as kills, network faults, elections and denied votes.
 
 Like the narrator's sentences, they are collected by the model of the present, and their positions in the history select
 those of an earlier moment. The start of a cluster, failed elections and ordinary jobs are not notable.
 """
 
+import math
 from bisect import bisect_right, insort
 from collections.abc import Hashable
 from operator import attrgetter
@@ -12,8 +13,10 @@ from typing import TYPE_CHECKING, Final, NamedTuple, cast, get_args
 from glassraft.events import EventsMissed, records
 from glassraft.events.job_changes import find_expired_leases
 from glassraft.gui.state import past_statements as past
+from glassraft.gui.state.event_ranking import Importance, classify, rank_events, shorten
 from glassraft.gui.state.fault_statements import ConnectionChanged, ProcessEnded
-from glassraft.gui.state.tracker import EventContext, Tracker, after_replay
+from glassraft.gui.state.link_changes import REPORT_SPREAD_S, LinkChanges, LinkLine
+from glassraft.gui.state.tracker import EventContext, Tracker, after_replay, before_replay
 from glassraft.narration.election_records import BecameLeader
 from glassraft.narration.entry_statements import FollowerCatchesUp
 from glassraft.narration.history_position import HistoryPosition
@@ -27,6 +30,7 @@ if TYPE_CHECKING:
 
 MAX_LISTED_EVENTS: Final = 4
 MAX_RETAINED_EVENTS: Final = 1000
+MAX_UNLISTED_SILENCE_S: Final = 1.0
 
 _get_position: Final = attrgetter("position")
 
@@ -35,7 +39,10 @@ class _Row(NamedTuple):
     position: HistoryPosition
     line: Hashable
     """The identity of the event's line in the list. A repetition replaces the earlier event on its line."""
-    event: past.PastEvent
+    event: past.PastEvent | None
+    """None removes the line."""
+    line_in_force: LinkLine | None
+    """The line of the latest link fault that was in force at this point."""
 
 
 class NotableEvents(Tracker):
@@ -52,16 +59,20 @@ class NotableEvents(Tracker):
         """The voters that have denied each candidate since it last knew a leader, by the kind of denial."""
         self._uncommitted_change: past.PastMembershipChange | None = None
         self._last_expiry_index = 0
+        self._link_changes = LinkChanges()
+        self._catch_ups: dict[int, dict[int, past.PastLogRepair]] = {}
+        """The repairs that share a line, by leader and follower."""
+        self._silences: dict[int, tuple[float, Hashable]] = {}
+        """The time and the line of each node's silence, as long as it may be merely a late response to a poll."""
+        self._cached_list: tuple[int, list[past.PastEvent]] | None = None
+        """The number of rows that were last listed, and the result."""
 
     def list_latest(self, until: HistoryPosition | None = None) -> list[past.PastEvent]:
-        """Return the last few events up to a position, or up to the present, oldest first."""
+        """Return the few events with the highest ranks up to a position, or up to the present, oldest first."""
         end = len(self._rows) if until is None else bisect_right(self._rows, until, key=_get_position)
-        events_by_line: dict[Hashable, past.PastEvent] = {}
-        for row in reversed(self._rows[:end]):
-            events_by_line.setdefault(row.line, row.event)
-            if len(events_by_line) == MAX_LISTED_EVENTS:
-                break
-        return list(reversed(events_by_line.values()))
+        if self._cached_list is None or self._cached_list[0] != end:
+            self._cached_list = end, _list_rows(self._rows[:end])
+        return list(self._cached_list[1])
 
     def record_gap(self, event: EventsMissed, context: EventContext) -> None:
         """Keep everything, because missing events cannot change what happened before them."""
@@ -76,9 +87,23 @@ class NotableEvents(Tracker):
                 return
             case ConnectionChanged() | ProcessEnded() | NodeStarted() | NodeStopped():
                 self._interrupted_nodes.add(id)
-                self._add(past.PastProcessChange(id, sentence.ts, fact), sentence.history_position)
+                self._record_process_change(
+                    past.PastProcessChange(id, sentence.ts, fact), sentence.history_position, model
+                )
             case _ if not model.node(id).runs_student_code:
                 self._record_raft_sentence(sentence, model)
+
+    def _record_process_change(
+        self, change: past.PastProcessChange, position: HistoryPosition, model: "ClusterModel"
+    ) -> None:
+        state = change.fact.state if isinstance(change.fact, ConnectionChanged) else None
+        silent_at, line = self._silences.pop(change.node, (-math.inf, None))
+        if state == "running" and change.at <= silent_at + MAX_UNLISTED_SILENCE_S:
+            self._insert_row(position, line, None, model)
+            return
+        line = self._add(change, position, model)
+        if state == "silent":
+            self._silences[change.node] = change.at, line
 
     def _record_raft_sentence(self, sentence: EventSentence, model: "ClusterModel") -> None:
         node = model.node(sentence.node)
@@ -87,11 +112,17 @@ class NotableEvents(Tracker):
             case BecameLeader() if self._is_cluster_starting(model):
                 self._startup_index = node.last_index + 1
             case BecameLeader():
-                self._add(past.PastElection(node.id, sentence.ts, fact), position)
+                self._add(past.PastElection(node.id, sentence.ts, fact), position, model)
             case FollowerCatchesUp() if not fact.has_caught_up or fact.last <= self._startup_index:
                 return
-            case EntriesDeleted() | FollowerCatchesUp() | SnapshotInstalled():
-                self._add(past.PastLogRepair(node.id, sentence.ts, fact), position, topic=(node.id, type(fact)))
+            case FollowerCatchesUp():
+                repair = past.PastLogRepair(node.id, sentence.ts, fact)
+                repairs = self._catch_ups.setdefault(fact.leader, {})
+                repairs[node.id] = repair
+                shared = past.PastCatchUps(fact.leader, sentence.ts, tuple(repairs.values()))
+                self._add(shared if len(repairs) > 1 else repair, position, model, topic=(fact.leader, type(fact)))
+            case EntriesDeleted() | SnapshotInstalled():
+                self._add(past.PastLogRepair(node.id, sentence.ts, fact), position, model, topic=(node.id, type(fact)))
             case MembershipChanged():
                 change = past.PastMembershipChange(node.id, sentence.ts, fact, node.last_index, node.term)
                 self._uncommitted_change = change
@@ -100,12 +131,34 @@ class NotableEvents(Tracker):
         return not self._rows and not model.leader_changes.leaders_by_term
 
     @after_replay
+    def _keep_deliberate_pause(self, event: records.Fault, context: EventContext) -> None:
+        self._silences.pop(event.node, None)
+
+    @before_replay
+    def _prepare_for_link_report(self, event: records.Links, context: EventContext) -> None:
+        self._link_changes.prepare_for_report(context.model)
+
+    @after_replay
+    def _record_link_report(self, event: records.Links, context: EventContext) -> None:
+        model = context.model
+        for line in self._link_changes.record_report(context.node, context.at, model):
+            if not any(row.line is line for row in reversed(self._rows)):
+                self._end_topics()
+            self._insert_row(model.position, line, line.describe(event.node, model), model)
+
+    @after_replay
+    def _record_transfer(self, event: records.Transfer, context: EventContext) -> None:
+        if event.state == "begun" or (event.state == "given up" and context.node.role == "leader"):
+            transfer = past.PastTransfer(event.node, context.at, event.target, is_abandoned=event.state != "begun")
+            self._add(transfer, context.model.position, context.model)
+
+    @after_replay
     def _record_committed_change(self, event: records.Commit, context: EventContext) -> None:
         change = self._uncommitted_change
         if change is not None and change.log_index <= event.index:
             self._uncommitted_change = None
             if context.node.term_at(change.log_index) == change.term:
-                self._add(change, context.model.position)
+                self._add(change, context.model.position, context.model)
 
     @after_replay
     def _record_step_down(self, event: records.Role, context: EventContext) -> None:
@@ -113,7 +166,9 @@ class NotableEvents(Tracker):
         if event.was != "leader" or step_down is None:
             return
         if (step_down.at, step_down.statement.node) == (context.at, event.node):
-            self._add(past.PastStepDown(event.node, context.at, step_down.statement), context.model.position)
+            self._add(
+                past.PastStepDown(event.node, context.at, step_down.statement), context.model.position, context.model
+            )
 
     @after_replay
     def _record_denial(self, event: records.Vote | records.PreVote, context: EventContext) -> None:
@@ -128,7 +183,7 @@ class NotableEvents(Tracker):
         if event.node not in voters:
             voters.add(event.node)
             denial = past.PastDenial(event.candidate, context.at, tuple(sorted(voters)), rule, is_pre_vote)
-            self._add(denial, context.model.position, topic)
+            self._add(denial, context.model.position, context.model, topic)
 
     @after_replay
     def _forget_deniers(self, event: records.Leader | records.Role, context: EventContext) -> None:
@@ -143,11 +198,40 @@ class NotableEvents(Tracker):
                 self._last_expiry_index = index
                 name = shorten_job_id(jobs[-1], context.node)
                 expiry = past.PastLeaseExpiry(event.node, context.at, index, name, len(jobs))
-                self._add(expiry, context.model.position, topic="leases")
+                self._add(expiry, context.model.position, context.model, topic="leases")
 
-    def _add(self, event: past.PastEvent, position: HistoryPosition, topic: Hashable = None) -> None:
-        """Add an event. Events with the same `topic` share a line, until an event without a topic separates them."""
+    def _add(
+        self, event: past.PastEvent, position: HistoryPosition, model: "ClusterModel", topic: Hashable = None
+    ) -> Hashable:
+        """Add an event and return its line. Events with one `topic` share a line until one without a topic follows."""
         if topic is None:
-            self._unique_event_count += 1
-        insort(self._rows, _Row(position, (self._unique_event_count, topic), event), key=_get_position)
+            self._end_topics()
+        if isinstance(event, past.PastElection | past.PastStepDown):
+            self._silences.clear()  # A silence may be the cause, however brief it is.
+        may_precede_reports = classify(event) is not Importance.ACTION and not model.node(event.node).is_simulated
+        self._link_changes.close_lines(event.at - REPORT_SPREAD_S if may_precede_reports else math.inf)
+        line = self._unique_event_count, topic
+        self._insert_row(position, line, event, model)
+        return line
+
+    def _end_topics(self) -> None:
+        self._unique_event_count += 1
+        self._catch_ups.clear()
+
+    def _insert_row(
+        self, position: HistoryPosition, line: Hashable, event: past.PastEvent | None, model: "ClusterModel"
+    ) -> None:
+        insort(self._rows, _Row(position, line, event, self._link_changes.find_line_in_force(model)), key=_get_position)
         del self._rows[:-MAX_RETAINED_EVENTS]
+        self._cached_list = None
+
+
+def _list_rows(rows: list[_Row]) -> list[past.PastEvent]:
+    events_by_line: dict[Hashable, past.PastEvent] = {}
+    for row in rows:
+        if not isinstance(row.line, LinkLine):  # A change of links stays before its first effect.
+            events_by_line.pop(row.line, None)
+        if row.event is not None:
+            events_by_line[row.line] = row.event
+    fault_in_force = events_by_line.get(rows[-1].line_in_force) if rows else None
+    return shorten(rank_events(list(events_by_line.values()), fault_in_force), MAX_LISTED_EVENTS)

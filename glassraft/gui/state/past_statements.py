@@ -1,6 +1,6 @@
 """The one-line statements of the simple view's list of past events. `notable_events.py` collects them."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Final, Literal, assert_never
 
 from glassraft.gui.event_sources.base import ConnectionState
@@ -30,6 +30,8 @@ class PastEvent(Statement):
 
     node: int
     at: float
+    rank: int = field(default=0, kw_only=True, compare=False, repr=False)
+    """If a list is too long, the event with the lowest rank leaves it first."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -58,6 +60,20 @@ class PastElection(PastEvent):
     @property
     def text(self) -> str:
         return f"n{self.node} was elected leader of term {self.fact.term}."
+
+
+@dataclass(frozen=True, slots=True)
+class PastTransfer(PastEvent):
+    """The leader `node` began a leadership transfer, or abandoned it."""
+
+    target: int
+    is_abandoned: bool
+
+    @property
+    def text(self) -> str:
+        if self.is_abandoned:
+            return f"n{self.node} gave up the transfer to n{self.target}."
+        return f"n{self.node} was asked to transfer its leadership to n{self.target}."
 
 
 @dataclass(frozen=True, slots=True)
@@ -115,6 +131,17 @@ class PastLogRepair(PastEvent):
 
 
 @dataclass(frozen=True, slots=True)
+class PastCatchUps(PastEvent):
+    """Several followers caught up from the leader `node`."""
+
+    repairs: tuple[PastLogRepair, ...]
+
+    @property
+    def text(self) -> str:
+        return f"{format_nodes(sorted(each.node for each in self.repairs))} caught up with n{self.node}'s log."
+
+
+@dataclass(frozen=True, slots=True)
 class PastMembershipChange(PastEvent):
     """A leader appended a change as the entry at `log_index` in `term`, which has since been committed."""
 
@@ -148,5 +175,5 @@ class PastLeaseExpiry(PastEvent):
     @property
     def text(self) -> str:
         if self.job_count > 1:
-            return f"The leases on {self.job_count:,} jobs were not renewed, and expired."
-        return f"The lease on job {self.job} was not renewed, and expired."
+            return f"No worker renewed the leases on {self.job_count:,} jobs, so they expired."
+        return f"The worker of job {self.job} fell silent, so its lease expired."

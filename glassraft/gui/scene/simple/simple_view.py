@@ -19,6 +19,7 @@ from glassraft.gui.scene.glyphs import CHECK_MARK_VERTICES, CROSS_VERTICES, scal
 from glassraft.gui.scene.log_grid.log_labels import UNKNOWN_OPERATION, find_scripted_names, label_entry
 from glassraft.gui.scene.render_context import RenderContext
 from glassraft.gui.scene.simple.hints import Hint, choose_hint
+from glassraft.gui.state.event_ranking import shorten
 from glassraft.gui.state.job_summary import JobProgress
 from glassraft.gui.state.past_statements import PastEvent
 from glassraft.gui.state.replication_statements import (
@@ -236,7 +237,8 @@ def _fit_panel(context: RenderContext, statements: PanelStatements) -> WrappedPa
         for style in (LARGE_STYLE, MEDIUM_STYLE, SMALL_STYLE):
             panel = _wrap_panel(context, shown, style)
             while panel.events and panel.height > context.height:
-                panel = panel._replace(events=panel.events[1:])
+                events = shorten(shown.events, len(panel.events) - 1)
+                panel = _wrap_panel(context, shown._replace(events=events), style)
             headline_width = context.measure(shown.headline.text, style.headline_font)
             is_narrow_enough = headline_width <= context.width - 2 * PADDING or style is SMALL_STYLE
             if panel.height <= context.height and is_narrow_enough:
