@@ -71,7 +71,7 @@ class ReplayedNode:
     elected_by: list[int] = field(default_factory=list)
     """The voters that elected this node as leader. Empty if the replayed events do not include the election."""
     heard: dict[int, "MessageRecord"] = field(default_factory=dict)
-    """The last message received from each peer, by the peer's ID."""
+    """The last message received from each peer since the node started, by the peer's ID."""
     timer_kind: str = ""
     timer_started: float = 0.0
     """Wall-clock time in seconds at which the node's election or heartbeat timer started."""
@@ -231,6 +231,7 @@ class ReplayedNode:
         self.members = list(event.members)
         self.timer_kind, self.timer_duration = "", 0.0
         self.cut, self.ways = [], {}
+        self.heard = {}
         self._set_role("follower", None)
 
     @_HANDLERS.register
@@ -604,12 +605,23 @@ class Fold:
                 message.lost = reason
 
     def _store_message(self, event: records.MessageEvent, src: int, dst: int, sent_ts: float) -> MessageRecord:
-        fields = extract_message_fields(event)
-        message = MessageRecord(event.id, event.kind, src, dst, event.message_term, sent_ts, fields=fields)
+        message = _make_message_record(event, src, dst, sent_ts)
         self.messages[message.id] = message
         if len(self.messages) > MAX_RECENT_MESSAGES:
             del self.messages[next(iter(self.messages))]
         return message
+
+
+def record_last_message(receiver: ReplayedNode, event: records.Receive) -> None:
+    """Update what a node has heard from a peer, for a message that is not replayed in a `Fold`."""
+    message = _make_message_record(event, event.sender, event.node, event.sent_ts)
+    message.received_ts = event.ts
+    receiver.heard[message.src] = message
+
+
+def _make_message_record(event: records.MessageEvent, src: int, dst: int, sent_ts: float) -> MessageRecord:
+    fields = extract_message_fields(event)
+    return MessageRecord(event.id, event.kind, src, dst, event.message_term, sent_ts, fields=fields)
 
 
 def _first_index_of_entry_range(run: list[int]) -> int:

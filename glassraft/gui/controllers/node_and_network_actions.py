@@ -158,10 +158,12 @@ class UserActionRunner:
 
     def run_on_node(self, action: NodeAction, id: int) -> None:
         """Start an action on a node, or queue a status message that explains why the action is not possible."""
+        description = f"{action.label.lower()} n{id}"
+        permission = self.can_run_on_node(action, id)
         callback: Callable[[], str | None]
         match action.name:
-            case "open_log":
-                callback = partial(self._open_log, id)
+            case "open_log":  # This changes nothing in the cluster, so the displayed moment stays.
+                return self._start_action_or_report_refusal(description, permission, partial(self._open_log, id))
             case "cut":  # In a challenge, cutting a link again would cost a move.
                 links = [link for link in self._model.network_links_of_node(id) if not self._model.is_link_cut(*link)]
                 callback = partial(self._controls.set_network_link_faults, links, cut=True)
@@ -169,9 +171,7 @@ class UserActionRunner:
                 callback = partial(self._controls.set_network_link_faults, self._links_to_reconnect(id), cut=False)
             case name:
                 callback = partial(self._perform_node_operation, name, id)
-        self._start_change(
-            f"{action.label.lower()} n{id}", self.can_run_on_node(action, id), callback, action.done_message.format(id)
-        )
+        self._start_change(description, permission, callback, action.done_message.format(id))
 
     def _open_log(self, id: int) -> str:
         self.has_opened_log = True

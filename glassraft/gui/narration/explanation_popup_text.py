@@ -45,8 +45,8 @@ class ExplanationCard(NamedTuple):
 
 def build_cluster_state(model: ClusterModel, held: Sequence[str] | None = None) -> ClusterState:
     """Convert the window's data to the input of `glassraft.explain`. `held` lists undelivered messages, if known."""
-    states = {id: model.node_availability(id) for id in model.node_ids}
-    running = [id for id, state in states.items() if state in ("running", "outside")]
+    states = {id: model.process_state(id) for id in model.node_ids}
+    running = [id for id, state in states.items() if state == "running"]
     paused = [id for id, state in states.items() if state in ("paused", "unreachable")]
     return ClusterState.of(model.fold, running, model.now, paused, held)
 

@@ -20,6 +20,7 @@ from glassraft.events import Fold, InvariantChecker, ReplayedNode, records
 from glassraft.events.gaps import EventsMissed, GapDetector
 from glassraft.events.network_fault_types import NO_LINK_FAULT, LinkFault
 from glassraft.events.records import EventRecord, Verdict
+from glassraft.events.replay import record_last_message
 from glassraft.gui.event_sources.base import (
     ConnectionState,
     EventBatchOrStatusUpdate,
@@ -115,6 +116,8 @@ class ClusterModel(Tracker):
         self.rule_usage = RuleUsage()
         self.sentences: deque[EventSentence] = deque(maxlen=MAX_EVENT_DESCRIPTIONS)
         self.statuses: dict[int, NodeConnectionStatus] = {}
+        self.nodes_missing_first_events: set[int] = set()
+        """The nodes that ran before their oldest known event, for example because a file was rotated away."""
         self.scripted_timers = ScriptedTimers()
         self.damaged_entries: dict[int, frozenset[int]] = {}
         """The indexes of each node's log entries that a script has damaged, whether or not the node has noticed."""
@@ -200,6 +203,19 @@ class ClusterModel(Tracker):
             if each.has_missed_events and self.node_availability(each.id) in ("unknown", "paused")
         ]
 
+    def is_state_unknown(self, id: int) -> bool:
+        """Return whether a node's events are missing: some of them, or all although a real node has heard from it."""
+        if self.node(id).has_missed_events:
+            return True
+        if self.process_state(id) != "unknown":
+            return False
+        return any(id in peer.heard and not peer.is_simulated for peer in self.fold.nodes.values())
+
+    @property
+    def is_event_list_full(self) -> bool:
+        """Whether each new sentence displaces the oldest, so that `sentences` may lack the start of the run."""
+        return len(self.sentences) >= MAX_EVENT_DESCRIPTIONS
+
     @property
     def commit_index(self) -> int:
         """The highest commit index on any node. An entry that one node knows to be committed is committed for all."""
@@ -234,11 +250,16 @@ class ClusterModel(Tracker):
         return self.fold.nodes.get(id) or ReplayedNode(id)
 
     def node_availability(self, id: int) -> str:
-        """Return a node's state: "running", or a key of `NODE_STATE_LABELS`."""
+        """Return how to draw a node: "outside" if it is not a member, and otherwise its `process_state`."""
+        is_omitted = self._members_term and id not in self._members
+        if is_omitted and not _still_takes_part(self.node(id), self.statuses.get(id)):
+            return "outside"
+        return self.process_state(id)
+
+    def process_state(self, id: int) -> str:
+        """Return the state of a node's process, even if it is no member: "running", or a key of `NODE_STATE_LABELS`."""
         node, status = self.node(id), self.statuses.get(id)
         connection = status.state if status else "running"
-        if self._members_term and id not in self._members and not _still_takes_part(node, connection):
-            return "outside"
         if self.has_failed_to_start(id):
             return "down"
         if connection == "silent":
@@ -397,10 +418,14 @@ class ClusterModel(Tracker):
             if count % _EVENTS_PER_DEADLINE_CHECK == 0 and time.perf_counter() > deadline:
                 return False
         self._add_event_descriptions(self._narrator.report_pending_commits())
-        for id, since in self._last_active.items():  # A waiting node is silent although it runs.
-            if self.is_node_running(id) and self._down_detector.was_down_at_end_of_run(id, self.now - since):
+        for id, since in self._last_active.items():
+            if self._is_expected_to_log(id) and self._down_detector.was_down_at_end_of_run(id, self.now - since):
                 self.apply_history_item(since, NodeConnectionStatus(id, "refusing", since), animate=False)
         return True
+
+    def _is_expected_to_log(self, id: int) -> bool:
+        """Return whether silence means that a node died. It does not if the node awaits or knows of its removal."""
+        return self.is_node_running(id) or (self.process_state(id) == "running" and id in self.node(id).members)
 
     def apply_playground_step(self, events: Iterable[EventRecord], timers: Mapping[int, float]) -> None:
         """Apply and describe the events of one step in a playground. `timers` are the election timers after it."""
@@ -493,6 +518,8 @@ class ClusterModel(Tracker):
         if not isinstance(event, records.Send):
             if context.is_visible or known is not None:  # A message whose send was drawn must not stay in flight.
                 self.fold.apply_to_node(event, context.node)
+            elif isinstance(event, records.Receive):
+                record_last_message(context.node, event)
         elif context.is_visible:
             self.fold.apply_to_node(event, context.node)
             if known is not None:  # Nodes are polled separately, so the receipt may have been applied first.
@@ -504,6 +531,8 @@ class ClusterModel(Tracker):
         """Leave the gap blank in the timeline. If the node was down, it has started by the end of the gap."""
         if event.next_event is None:
             return
+        if not event.seq:
+            self.nodes_missing_first_events.add(event.node)
         timeline = self.timelines.get(event.node)
         if timeline and (span := timeline.current_span) and not span.paused:
             timeline.record_role(max(span.start, self._last_logged_at.get(event.node, span.start)), span.term, None)
@@ -726,7 +755,7 @@ class ClusterModel(Tracker):
         self.notable_events.record_sentence(sentence, self)
 
 
-def _still_takes_part(node: ReplayedNode, connection: str) -> bool:
+def _still_takes_part(node: ReplayedNode, status: NodeConnectionStatus | None) -> bool:
     """Return whether to draw a node like a member, although the newest leader's configuration omits it.
 
     A node under repair is about to rejoin, and a leader leads until its removal is committed (diss. §4.2.2). A
@@ -734,6 +763,7 @@ def _still_takes_part(node: ReplayedNode, connection: str) -> bool:
     """
     if node.repair is not None:
         return True
+    connection = status.state if status else "running"
     if connection not in ("running", "silent") or not node.alive or node.has_missed_events:
         return False
     return node.role == "leader" or (node.is_simulated and (node.role == "candidate" or node.id in node.members))

@@ -99,6 +99,10 @@ class EventHistory:
         """The earliest time that can be replayed, or None if the history is empty."""
         return self.first.at if self._chunks else None
 
+    def has_discarded(self, timestamp: float) -> bool:
+        """Return whether items after `timestamp` may have been discarded, so that no replay can continue from it."""
+        return self._is_truncated and timestamp < self.first.at
+
     def add(self, at: float, item: HistoryRecord | RoutineBatch, model: "ClusterModel") -> HistoryPosition:
         """Store an event or status before it is applied to `model`, and return its position in the history."""
         if not self._current_rows or self._length - self._current_chunk_offset >= HISTORY_RECORDS_PER_CHUNK:

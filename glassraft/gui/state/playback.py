@@ -140,6 +140,10 @@ class Playback:
         """Return the last `limit` events and statuses between two times, which may be later than the displayed time."""
         return self._history.records_between_positions(position_after_time(start), position_after_time(end), limit)
 
+    def can_rebuild(self, position: HistoryPosition) -> bool:
+        """Return whether the history still has a position, and the messages that led to it."""
+        return not self._history.has_discarded(position.at - self._history.lead_in_s)
+
     def model_at_position(self, position: HistoryPosition) -> ClusterModel:
         """Return a model of the cluster at a history position, without changing what is displayed."""
         if self._history.start_time is None:
@@ -243,7 +247,8 @@ class Playback:
             return
         current, first = self._history.last if self.model is self.present else self._position, self._history.first
         stops = {each.history_position for each in self.present.sentences if each.is_major_event or not major_only}
-        later = [each for each in stops if each > current]
+        stops |= self._find_unlisted_exits()
+        later = [each for each in stops if each > current and each >= first]
         earlier = [each for each in stops if first <= each < current]
         if by < 0:
             self._is_pause_of_present = False
@@ -252,6 +257,14 @@ class Playback:
             self._pause_at(min(later), stops)
         else:
             self.go_to_present()
+
+    def _find_unlisted_exits(self) -> set[HistoryPosition]:
+        """Return the positions of the kills and stops that later sentences have displaced from the event list."""
+        if not self.present.is_event_list_full:
+            return set()
+        listed_from = self.present.sentences[0].ts
+        markers = (marker for timeline in self.present.timelines.values() for marker in timeline.markers)
+        return {position_after_time(each.ts) for each in markers if each.kind != "candidate" and each.ts < listed_from}
 
     def _pause_at(self, position: HistoryPosition, stops: Collection[HistoryPosition]) -> None:
         """Pause at a position in the history.
@@ -270,6 +283,8 @@ class Playback:
         """Advance playback by `elapsed_s` seconds of real time, unless it is paused."""
         if not self.is_playing:
             return
+        if self._history.has_discarded(self.model.now):
+            return self._skip_ahead(None, must_report=True)
         if self._reading_pause_s > 0:
             self._reading_pause_s -= elapsed_s
             return
@@ -301,6 +316,8 @@ class Playback:
         """
         if not self.is_showing_present or self.present.watched_since is None:
             return
+        if self._is_trailing and self._history.has_discarded(self.model.now):
+            return self._skip_ahead(None, must_report=True)
         step_s = min(elapsed_s, MAX_SLOW_MOTION_STEP_S)
         if self._is_making_up_for_pause and self._replay is not None and self._missed_election is None:
             return self._make_up_for_pause(self._replay, step_s)
@@ -422,7 +439,7 @@ class Playback:
         model = self.model
         if model is self.present:
             model.stop_merging_event_descriptions()  # Keeps the sentences that are already listed from changing.
-        is_reusable = model is not self.present and self._replay is None
+        is_reusable = model is not self.present and self._replay is None and not self._history.has_discarded(model.now)
         if not is_reusable or position < self._position or position.at > model.now + self._history.lead_in_s:
             model, items = self._history.load_checkpoint(position)
             model.traffic = MessageAnimator(self._fates)
@@ -443,16 +460,25 @@ class Playback:
                 model.set_displayed_time(at)
             model.apply_history_item(at, item, animate=animate)
         model.set_displayed_time(timestamp)
+        self._mark_nodes_before_their_first_event(model)
         for id, node in model.fold.nodes.items():  # A node's `start` event does not reveal whose code it runs.
             node.runs_student_code = self.present.node(id).runs_student_code
         if not self._live:
             self._mark_killed_nodes(model, timestamp)
 
+    def _mark_nodes_before_their_first_event(self, model: ClusterModel) -> None:
+        """Mark the nodes whose events from this time are missing, which only their first remaining event reveals."""
+        for id in self.present.nodes_missing_first_events.intersection(model.node_ids):
+            if model.process_state(id) == "unknown":
+                model.fold.add_node(id).has_missed_events = True
+
     def _mark_killed_nodes(self, model: ClusterModel, timestamp: float) -> None:
         """Mark the nodes that were down at `timestamp`, using later events: only a restart reveals a kill."""
         for id, timeline in self.present.timelines.items():
+            if timestamp < timeline.discarded_until:
+                continue
             state: ConnectionState = (
                 "running" if timeline.was_alive_at(timestamp) or not model.node(id).last_seq else "refusing"
             )
-            if state == "refusing" or model.node_availability(id) != "paused":
+            if state == "refusing" or model.process_state(id) != "paused":
                 model.statuses[id] = NodeConnectionStatus(id, state, timestamp)

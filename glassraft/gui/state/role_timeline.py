@@ -1,9 +1,10 @@
 """The role and term of each node over time, as drawn in the timeline panel.
 
 A node's timeline consists of spans with a constant term, role, paused flag and repair stage, and of markers for single
-events. Only the last `MAX_ROLE_SPANS` spans are retained.
+events. Beyond `MAX_ROLE_SPANS` spans, the oldest roles are forgotten first, and then the times at which the node ran.
 """
 
+import math
 from dataclasses import dataclass
 from typing import Literal
 
@@ -21,7 +22,7 @@ class RoleSpan:
     end: float | None
     term: int
     role: str | None
-    """None while events are missing."""
+    """None while events are missing, or if the role has been forgotten."""
     paused: bool = False
     repair_stage: str = ""
 
@@ -42,6 +43,8 @@ class RoleTimeline:
     def __init__(self) -> None:
         self.spans: list[RoleSpan] = []
         self.markers: list[TimelineMarker] = []
+        self.discarded_until = -math.inf
+        """The time before which the timeline no longer knows whether the node was running."""
         self._serial = 0
 
     @property
@@ -67,7 +70,18 @@ class RoleTimeline:
             span.end = max(ts, span.start)
         self.spans.append(RoleSpan(self._allocate_span_or_marker_id(), ts, None, term, role, paused, repair_stage))
         if len(self.spans) > MAX_ROLE_SPANS:
-            del self.spans[0], self.markers[:-MAX_ROLE_SPANS]
+            self._remove_old_span()
+            del self.markers[:-MAX_ROLE_SPANS]
+
+    def _remove_old_span(self) -> None:
+        """Merge two old, adjoining spans into one without a role. If there are none, discard the oldest span."""
+        for i in range(MAX_ROLE_SPANS // 2):
+            first, second = self.spans[i : i + 2]
+            if first.end is not None and first.end >= second.start:
+                self.spans[i : i + 2] = [RoleSpan(first.serial, first.start, second.end, second.term, None)]
+                return
+        del self.spans[0]
+        self.discarded_until = self.spans[0].start
 
     def end_span(self, ts: float, kind: TimelineMarkerKind) -> None:
         """End the current role span at time `ts`, with a marker that shows if the node was killed or stopped."""

@@ -290,12 +290,15 @@ class MainWindow(ClusterWindowBase):
         return with_basic_raft_settings(drop_unimportable_messages(self.cluster_state))
 
     def _cluster_state_at(self, position: HistoryPosition) -> ClusterState | None:
+        if not self.playback.can_rebuild(position):
+            self._show_notice("the window no longer has the events of that time, so it cannot explain this")
+            return None
         model = self.playback.model_at_position(position)
         return explanation_popup_text.build_cluster_state(model) if self._check_state_is_known(model) else None
 
     def _check_state_is_known(self, model: ClusterModel) -> bool:
         """Return whether an explanation or a playground can rely on the nodes' states. If not, show the reason."""
-        if ids := [id for id in model.node_ids if model.node(id).has_missed_events]:
+        if ids := [id for id in model.node_ids if model.is_state_unknown(id)]:
             self._show_notice(
                 f"events of {format_nodes(ids)} are missing, so this state is unknown: choose another time"
             )
@@ -318,7 +321,7 @@ class MainWindow(ClusterWindowBase):
 
     def _node_menu_items(self, id: int) -> Sequence[MenuItem]:
         actions = menus.node_action_menu_items(id, self.runner) if self._check_not_viewing_past() else ()
-        is_unknown = self.playback.model.node(id).has_missed_events
+        is_unknown = self.playback.model.is_state_unknown(id)
         question = f"What is n{id}'s role?" if is_unknown else why_not_leader(self.cluster_state, id).question
         return [*actions, *menus.node_inspection_menu_items(id, question, self.press_key)]
 

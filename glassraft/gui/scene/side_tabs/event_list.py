@@ -35,7 +35,8 @@ def draw(context: RenderContext) -> DisplayList:
     shapes: list[Shape] = []
     areas: list[ClickableArea] = []
     if not context.narrated_events:
-        text = "nothing has happened yet"
+        is_discarded = context.latest_cluster_model.is_event_list_full
+        text = "the list no longer reaches back to this time" if is_discarded else "nothing has happened yet"
         shapes.append(Text("story empty", 16, CONTENT_TOP_Y + ROW_HEIGHT / 2, text, context.theme.muted, "body"))
     top = CONTENT_TOP_Y
     for i, row in enumerate(visible_rows(context)):
