@@ -4,6 +4,7 @@ from dataclasses import replace
 
 import pytest
 
+from glassraft.events import decode_event
 from glassraft.gui.drawing.shapes import Text
 from glassraft.gui.event_sources.base import NodeConnectionStatus
 from glassraft.gui.scene.simple import simple_view
@@ -98,6 +99,17 @@ def test_elections_of_an_isolated_leader_do_not_displace_its_step_down():
     events = list_events(f"{CHECK_QUORUM}; cut n1; run 6")
     assert "n1 stepped down: no majority had responded." in events
     assert len(events) == 3
+
+
+@pytest.mark.parametrize(("interval_s", "places"), [(2, ["n2 and n3"]), (4, ["n2", "n3"])])
+def test_delays_share_a_line_only_if_they_begin_close_together(interval_s, places):
+    model = show(FIVE_NODES).model
+    for id in (2, 3):
+        at = model.now + id * interval_s
+        header = {"event": "links", "node": id, "term": 1, "ts": at, "seq": model.node(id).last_seq + 1}
+        model.apply_history_item(at, decode_event({**header, "cut": [], "ways": [[1, id, 300, 0]]}), animate=False)
+    texts = [event.text for event in model.notable_events.list_latest()]
+    assert texts == [f"A delay of 300 ms began from n1 to {place}." for place in places]
 
 
 def test_link_fault_stays_listed_only_while_it_is_in_force():
