@@ -2,6 +2,7 @@
 
 from glassraft.gui.scene.cluster_diagram import partition_sides
 from glassraft.gui.scene.simple import simple_view
+from glassraft.gui.state.event_ranking import shorten
 from tests.truth.registry import check_drawn, each_frame
 from tests.truth.state import Truth
 
@@ -48,7 +49,7 @@ def check_that_simple_view_draws_its_statements(truth: Truth) -> None:
             assert f"step {number} {step.mark}" in [shape.key for shape in shapes]
         events = statements.pop("events")
         drawn_count = sum(shape.key.endswith(" dot") for shape in shapes)
-        for number, event in enumerate(events[len(events) - drawn_count :]):
+        for number, event in enumerate(shorten(events, drawn_count)):
             check_drawn(shapes, f"event {number}", event.text)
         for key, statement in statements.items():
             check_drawn(shapes, key, "" if statement is None else statement.text)
