@@ -65,7 +65,8 @@ def draw(context: RenderContext) -> DisplayList:
     shapes: list[Shape] = list(_draw_title_and_footer(context))
     are_held = context.is_message_delivery_manual or context.is_simulation_running
     message_list = (undelivered_messages if are_held else moving_messages).draw(context, layout)
-    shapes += partition_sides.draw(context, layout, partition_sides.find_sides(context.model))
+    sides = partition_sides.find_sides(context.model)
+    shapes += partition_sides.draw(context, layout, sides)
     areas = list(message_list.clickable_areas) if context.is_message_delivery_manual else []
     focused_nodes = find_lesson_focus(context).nodes
     for id, (x, y) in layout.centres.items():
@@ -80,7 +81,7 @@ def draw(context: RenderContext) -> DisplayList:
     if not context.is_message_delivery_manual:  # A passing message must not take a click that is meant for a node.
         areas += message_list.clickable_areas
     for link in combinations(layout.centres, 2):
-        shapes += network_links.draw_link(context, layout, link)
+        shapes += network_links.draw_link(context, layout, link, sides)
         if context.features.can_fault_links:
             ends = *layout.centres[link[0]], *layout.centres[link[1]]
             areas.append(ClickableArea(("link", *link), ClickableSegment(*ends, LINK_CLICK_TOLERANCE_PX)))

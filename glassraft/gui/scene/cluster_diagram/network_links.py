@@ -20,10 +20,12 @@ ONE_WAY_FAULT_MARKER_OFFSET = 0.13
 FAULT_SUMMARY_X, FAULT_SUMMARY_Y = 15.0, 45.0
 
 
-def draw_link(context: RenderContext, layout: NodeRingLayout, link: tuple[int, int]) -> Iterator[Shape]:
+def draw_link(
+    context: RenderContext, layout: NodeRingLayout, link: tuple[int, int], sides: Sequence[Sequence[int]]
+) -> Iterator[Shape]:
     """Draw the line between two nodes, with any injected fault.
 
-    A cut link is faint, and has a cross unless the sides of a partition are drawn. A link that is cut one way has a
+    A cut link is faint, and has a cross unless the `sides` of a partition are drawn. A link that is cut one way has a
     blocked arrow. A slow or lossy link shows its delay and loss.
     """
     theme, key, model = context.theme, f"link {link[0]} {link[1]}", context.model
@@ -32,12 +34,12 @@ def draw_link(context: RenderContext, layout: NodeRingLayout, link: tuple[int, i
     forward, backward = model.link_fault(*link), model.link_fault(*link[::-1])
     is_hovered = context.view.hovered == ("link", *link)
     if forward == backward == NO_LINK_FAULT:
-        yield Line(key, points, theme.muted if is_hovered else _choose_link_colour(context, link), 2)
+        yield Line(key, points, theme.muted if is_hovered else _choose_link_colour(context, link, sides), 2)
         return
     colour = theme.ink if is_hovered else theme.muted
     if forward.is_cut and backward.is_cut:
         yield Line(key, points, theme.muted if is_hovered else theme.border, 1, (3, 5))
-        if _crosses_partition(context, link):
+        if _crosses_partition(link, sides):
             return
     else:
         yield Line(key, points, colour, 1.5)
@@ -53,23 +55,24 @@ def draw_link(context: RenderContext, layout: NodeRingLayout, link: tuple[int, i
         yield from _draw_fault_marker(context, name, fault, x, y, colour, direction)
 
 
-def _choose_link_colour(context: RenderContext, link: tuple[int, int]) -> str:
+def _choose_link_colour(context: RenderContext, link: tuple[int, int], sides: Sequence[Sequence[int]]) -> str:
     """Return the colour of a working link. It has the leader's colour while it carries too many messages to draw."""
     model, theme = context.model, context.theme
     leader = model.leader if context.is_traffic_too_heavy else None
     if leader is not None and leader.id in link and all(map(model.is_node_running, link)):
         return theme.term_colour(leader.term)
-    return theme.muted if find_sides(model) else blend_colours(theme.dead_outline, theme.link, 0.6)
+    return theme.muted if sides else blend_colours(theme.dead_outline, theme.link, 0.6)
 
 
-def _crosses_partition(context: RenderContext, link: tuple[int, int]) -> bool:
-    return any((link[0] in side) != (link[1] in side) for side in find_sides(context.model))
+def _crosses_partition(link: tuple[int, int], sides: Sequence[Sequence[int]]) -> bool:
+    return any((link[0] in side) != (link[1] in side) for side in sides)
 
 
 def fault_marker_positions(context: RenderContext, layout: NodeRingLayout) -> list[tuple[float, float]]:
     """Return the point at which each faulty network link has its fault symbol."""
+    sides = find_sides(context.model)
     faulty = (link for link in combinations(layout.centres, 2) if context.model.has_link_fault(*link))
-    return [_find_fault_marker_position(layout, link, 0.0) for link in faulty if not _crosses_partition(context, link)]
+    return [_find_fault_marker_position(layout, link, 0.0) for link in faulty if not _crosses_partition(link, sides)]
 
 
 def _find_fault_marker_position(layout: NodeRingLayout, link: tuple[int, int], offset: float) -> tuple[float, float]:
