@@ -183,6 +183,20 @@ def test_leader_is_not_called_down_before_its_oldest_file(open_run, has_later_fi
     assert "events of n1 are missing" in window.view.notice
 
 
+@pytest.mark.parametrize("was_running", [False, True])
+def test_node_is_unknown_before_its_restart_only_if_a_peer_has_heard_from_it(was_running):
+    script = EventScript(members=[1, 2, 3])
+    script.start(1, 2, 3)
+    script.elect(1, 2)
+    send_heartbeats(script, 3, 3 if was_running else 2)
+    script.events = [each for each in script.events if each["node"] != 3]
+    script.start(3)
+    viewing = SimulatedViewing(script.events, script.start_time + 4)
+    viewing.wait(2)
+    viewing.playback.seek(script.start_time + 2)
+    assert viewing.playback.model.is_state_unknown(3) == was_running
+
+
 @pytest.mark.parametrize(("dead", "other"), [(1, 3), (3, 1)], ids=["leader", "follower"])
 def test_node_that_was_killed_and_removed_is_down(dead, other):
     script = start_cluster()

@@ -117,7 +117,7 @@ class ClusterModel(Tracker):
         self.sentences: deque[EventSentence] = deque(maxlen=MAX_EVENT_DESCRIPTIONS)
         self.statuses: dict[int, NodeConnectionStatus] = {}
         self.nodes_missing_first_events: set[int] = set()
-        """The nodes that ran before their oldest known event, for example because a file was rotated away."""
+        """The nodes whose oldest known event is later than their start, for example because a file was rotated away."""
         self.scripted_timers = ScriptedTimers()
         self.damaged_entries: dict[int, frozenset[int]] = {}
         """The indexes of each node's log entries that a script has damaged, whether or not the node has noticed."""
@@ -531,7 +531,7 @@ class ClusterModel(Tracker):
         """Leave the gap blank in the timeline. If the node was down, it has started by the end of the gap."""
         if event.next_event is None:
             return
-        if not event.seq:
+        if not event.seq and not isinstance(event.next_event, records.Start):
             self.nodes_missing_first_events.add(event.node)
         timeline = self.timelines.get(event.node)
         if timeline and (span := timeline.current_span) and not span.paused:
