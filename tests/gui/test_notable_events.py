@@ -49,7 +49,7 @@ def list_events(script):
         (
             f"{FIVE_NODES}; transfer n1 n2",
             [
-                "n1 was asked to transfer its leadership to n2.",
+                "n1 began to transfer its leadership to n2.",
                 "n1 stepped down in a leadership transfer.",
                 "n2 was elected leader of term 2.",
             ],

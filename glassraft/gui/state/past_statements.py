@@ -73,7 +73,7 @@ class PastTransfer(PastEvent):
     def text(self) -> str:
         if self.is_abandoned:
             return f"n{self.node} gave up the transfer to n{self.target}."
-        return f"n{self.node} was asked to transfer its leadership to n{self.target}."
+        return f"n{self.node} began to transfer its leadership to n{self.target}."
 
 
 @dataclass(frozen=True, slots=True)
