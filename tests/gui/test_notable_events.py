@@ -10,6 +10,7 @@ from glassraft.gui.event_sources.base import NodeConnectionStatus
 from glassraft.gui.scene.simple import simple_view
 from glassraft.gui.state.event_ranking import rank_events, shorten
 from glassraft.gui.state.submission_steps import FINISHED_STEPS_DISPLAY_S
+from glassraft.narration.history_position import HistoryPosition
 from glassraft.site.app.summary_text import describe_summary
 from tests.gui.simulated_viewing import watch_leader_kill
 from tests.gui.test_submission_steps import FINISHED_JOB, FIVE_NODES, LOST_AND_RETRIED, show
@@ -51,7 +52,7 @@ def list_events(script):
             [
                 "n1 began to transfer its leadership to n2.",
                 "n1 stepped down in a leadership transfer.",
-                "n2 was elected leader of term 2.",
+                "n2 was elected leader of term 2, replacing n1.",
             ],
         ),
         (f"{CHECK_QUORUM}; heartbeat n1; crash n1; timeout n2", ["n1 was killed."]),
@@ -97,7 +98,7 @@ def test_notable_events_are_listed_once_and_in_order(script, expected):
 
 def test_elections_of_an_isolated_leader_do_not_displace_its_step_down():
     events = list_events(f"{CHECK_QUORUM}; cut n1; run 6")
-    assert "n1 stepped down: no majority had responded." in events
+    assert "n1 stepped down: it had lost contact with a majority." in events
     assert len(events) == 3
 
 
@@ -110,6 +111,22 @@ def test_delays_share_a_line_only_if_they_begin_close_together(interval_s, place
         model.apply_history_item(at, decode_event({**header, "cut": [], "ways": [[1, id, 300, 0]]}), animate=False)
     texts = [event.text for event in model.notable_events.list_latest()]
     assert texts == [f"A delay of 300 ms began from n1 to {place}." for place in places]
+
+
+def test_isolation_is_named_even_if_its_first_report_arrives_last():
+    model = show(FIVE_NODES).model
+    start = model.now
+    for id, delay_s, peers in [(2, 1.1, [4]), (4, 1.0, [1, 2, 3, 5])]:
+        at = start + delay_s
+        model.position = HistoryPosition(at, id)
+        header = {"event": "links", "node": id, "term": 1, "ts": at, "seq": model.node(id).last_seq + 1}
+        model.apply_history_item(at, decode_event({**header, "cut": peers}), animate=False)
+    assert [event.text for event in model.notable_events.list_latest()] == ["n4 was isolated from the network."]
+
+
+def test_election_names_the_leader_that_it_replaced():
+    events = list_events(f"{FIVE_NODES}; crash n1; crash n5; timeout n2")
+    assert events == ["n1 was killed.", "n5 was killed.", "n2 was elected leader of term 2, replacing n1."]
 
 
 def test_link_fault_stays_listed_only_while_it_is_in_force():

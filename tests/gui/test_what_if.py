@@ -40,7 +40,7 @@ def read_after(context, seconds):
         (f"{PAUSED}; propose n2 x; heartbeat n2", "Job x is committed"),
         (f"{PAUSED}; resume n1; heartbeat n2", "n1 stepped down, because a message showed it term 2."),
         (f"{PAUSED}; resume n1; propose n2 x; heartbeat n2", "Job x is committed"),
-        (f"{CHECK_QUORUM}; cut n1; run 1.5", "n1 stepped down, because no majority had responded"),
+        (f"{CHECK_QUORUM}; cut n1; run 1.5", "n1 stepped down, because it had no contact with a majority"),
         (f"{CHECK_QUORUM}; crash n2 n3 n4; run 1.5", "can reach each other, so n1 has stepped down."),
         (f"{FIVE_NODES}; transfer n1 n2", "n1 stepped down in a leadership transfer"),
         (f"{FIVE_NODES}; remove n1 n1; run 0.1", "n1 stepped down, because its own removal"),
@@ -58,7 +58,7 @@ def test_step_down_of_isolated_leader_gives_way_to_its_current_state():
 def test_only_the_lease_is_claimed_once_the_worker_may_have_died():
     context = show(f"{FIVE_NODES}; propose n1 x; take w n1; heartbeat n1")
     assert read_after(context, RECENT_CLAIM_S).explanation.text == (
-        "Job x is committed, and a worker holds a lease on it. "
+        "Job x is committed, and a worker (not a node) holds a lease on it. "
         "If its worker dies, it can run again when the lease expires."
     )
 

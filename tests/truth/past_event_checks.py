@@ -18,9 +18,17 @@ def check_past_events(truth: Truth) -> None:
         check(event, truth)
 
 
-@checks(past.PastProcessChange, past.PastElection, past.PastStepDown, past.PastLogRepair)
+@checks(past.PastProcessChange, past.PastStepDown, past.PastLogRepair)
 def check_fact(event: past.PastEvent, truth: Truth) -> None:
     check(event.fact, truth.history.at(event.at, event.node))
+
+
+@checks(past.PastElection)
+def check_election(event: past.PastElection, truth: Truth) -> None:
+    check_fact(event, truth)
+    if event.predecessor is not None:
+        states = truth.history.states[event.predecessor]
+        assert any((state.role, state.term) == ("leader", event.fact.term - 1) for state in states)
 
 
 @checks(past.PastCatchUps)

@@ -151,7 +151,11 @@ def _word_job(job: JobProgress, cause: str | None, attempt: int | None, truth: T
     if safety.startswith("has survived") and job.state not in FINISHED_STATES:
         return safety
     if job.state == "running" and not job.is_claim_recent:
-        start = "is committed, and a worker holds a lease on it." if safety.startswith("is committed") else safety
+        start = (
+            "is committed, and a worker (not a node) holds a lease on it."
+            if safety.startswith("is committed")
+            else safety
+        )
         return f"{start} If its worker dies, it can run again when the lease expires."
     again = f" again, as attempt {attempt}" if attempt and attempt > 1 else ""
     done = f"{safety} It is done." if job.new_leader else "is done. Its outcome is committed in the log too."

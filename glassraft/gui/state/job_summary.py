@@ -78,7 +78,7 @@ class JobProgress(Statement):
         """The first sentence about a leased job. The outcome of a change of leader has priority."""
         if self.origin in ("retry", "later leader"):
             return self._safety
-        return f"Job {self.name} is committed, and a worker holds a lease on it."
+        return f"Job {self.name} is committed, and a worker (not a node) holds a lease on it."
 
     @property
     def _safety(self) -> str:

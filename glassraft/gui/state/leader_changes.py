@@ -53,7 +53,7 @@ class LeaderSteppedDown(Statement):
     def text(self) -> str:
         match self.cause:
             case "no_majority":
-                start = "stepped down, because no majority had responded within an election timeout."
+                start = "stepped down, because it had no contact with a majority for an election timeout."
                 if self.followed_term is None:
                     return f"{start} A leader without a majority can commit nothing"
                 return f"{start} It then saw the higher term {self.followed_term}, and follows its leader"

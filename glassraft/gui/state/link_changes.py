@@ -3,6 +3,7 @@
 Both ends of a link report its faults, each in its own time, so one action of the user arrives as many reports.
 """
 
+import math
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field
 from itertools import permutations
@@ -45,6 +46,8 @@ class LinkLine:
         return PastLinkChange(reporter, self.changed_at, self.kind, directions, fault, groups, risen_term)
 
     def _find_affected_groups(self, model: "ClusterModel") -> Groups:
+        if sum(model.node_availability(id) == "unknown" for id in model.node_ids) > 1:
+            return ()  # No node has reported on the links between these nodes.
         faults = _read_faults(model)
         groups = _find_groups(model, faults)
         if self.kind == "healed":
@@ -64,12 +67,16 @@ class LinkChanges:
         self._fault_lines: dict[Direction, LinkLine] = {}
         """The line of each fault that has not been healed."""
         self._terms_at_fault: dict[Direction, dict[int, int]] = {}
+        self._latest_report_at = -math.inf
 
     def prepare_for_report(self, model: "ClusterModel") -> None:
         self._faults_before = _read_faults(model)
 
     def record_report(self, reporter: ReplayedNode, at: float, model: "ClusterModel") -> list[LinkLine]:
         """Return the lines that a report has begun or extended. `model` is the state after it."""
+        self._latest_report_at = max(self._latest_report_at, at)
+        if at < self._latest_report_at - REPORT_SPREAD_S:
+            return []  # The other nodes' links are already those of a later moment, as when the window attaches.
         faults = _read_faults(model)
         lines = []
         for direction in sorted({*self._faults_before, *faults}):

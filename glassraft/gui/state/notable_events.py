@@ -112,7 +112,8 @@ class NotableEvents(Tracker):
             case BecameLeader() if self._is_cluster_starting(model):
                 self._startup_index = node.last_index + 1
             case BecameLeader():
-                self._add(past.PastElection(node.id, sentence.ts, fact), position, model)
+                predecessor = model.leader_changes.leaders_by_term.get(fact.term - 1)
+                self._add(past.PastElection(node.id, sentence.ts, fact, predecessor), position, model)
             case FollowerCatchesUp() if not fact.has_caught_up or fact.last <= self._startup_index:
                 return
             case FollowerCatchesUp():
@@ -142,9 +143,11 @@ class NotableEvents(Tracker):
     def _record_link_report(self, event: records.Links, context: EventContext) -> None:
         model = context.model
         for line in self._link_changes.record_report(context.node, context.at, model):
-            if not any(row.line is line for row in reversed(self._rows)):
+            positions = [row.position for row in self._rows if row.line is line]
+            if not positions:
                 self._end_topics()
-            self._insert_row(model.position, line, line.describe(event.node, model), model)
+            position = max([model.position, *positions])  # A report that arrives late must still update its line.
+            self._insert_row(position, line, line.describe(event.node, model), model)
 
     @after_replay
     def _record_transfer(self, event: records.Transfer, context: EventContext) -> None:

@@ -56,10 +56,13 @@ class PastProcessChange(PastEvent):
 @dataclass(frozen=True, slots=True)
 class PastElection(PastEvent):
     fact: BecameLeader
+    predecessor: int | None = None
+    """The leader of the previous term, if it had one. It shows which of several faults caused the election."""
 
     @property
     def text(self) -> str:
-        return f"n{self.node} was elected leader of term {self.fact.term}."
+        start = f"n{self.node} was elected leader of term {self.fact.term}"
+        return f"{start}." if self.predecessor in (None, self.node) else f"{start}, replacing n{self.predecessor}."
 
 
 @dataclass(frozen=True, slots=True)
@@ -87,7 +90,7 @@ class PastStepDown(PastEvent):
             return f"{start}: n{self.fact.disruptor} came back with a higher term."
         match self.fact.cause:
             case "no_majority":
-                return f"{start}: no majority had responded."
+                return f"{start}: it had lost contact with a majority."
             case "higher_term":
                 return f"{start}: it saw the higher term {self.fact.term}."
             case "transfer":
