@@ -22,6 +22,9 @@ RAFT_SAFETY_PROPERTIES: Final = (
 )
 """Names of the five safety properties in Figure 3 of the Raft paper."""
 
+SERVER_ASSERTIONS: Final = "Assertion"
+"""Name of the property that none of a server's own assertions fails."""
+
 ALL_CHECKED_PROPERTIES: Final = (
     *RAFT_SAFETY_PROPERTIES,
     "Terms",
@@ -29,6 +32,7 @@ ALL_CHECKED_PROPERTIES: Final = (
     "Votes are durable",
     "commitIndex never decreases",
     "Committed entries are on a majority of disks",
+    SERVER_ASSERTIONS,
 )
 """Names of all model-checked properties: the five of the Raft paper's Figure 3 and the invariants behind them."""
 
@@ -68,10 +72,8 @@ class SafetyChecker:
         servers: InternTable[FrozenServer],
         histories: InternTable[LeaderAndCommitHistory],
         checked_properties: Collection[str],
-        *,
-        is_unmutated: bool,
     ) -> None:
-        self._is_unmutated = is_unmutated
+        self._checks_terms = "Terms" in checked_properties
         self._servers = servers
         self._histories = histories
         self._checked_properties = checked_properties
@@ -106,7 +108,7 @@ class SafetyChecker:
                 violation = violation or new_violation
         summaries = [self._summaries.get(server) or self._cache_server_term_and_log(server) for server in servers]
         leaders = self._histories[history].leaders
-        if leaders and self._is_unmutated and all(leaders[0][0] < summary.term for summary in summaries):
+        if leaders and self._checks_terms and all(leaders[0][0] < summary.term for summary in summaries):
             history = self._forget_old_term_leaders(history, min(summary.term for summary in summaries))
         return history, violation or self._check_logs(history, tuple([summary.log_id for summary in summaries]))
 

@@ -4,6 +4,7 @@ The value omits state that affects only when something happens: timers, because 
 any time, and whether a leader awaits a reply before it sends more, because the search tries both cases.
 """
 
+from dataclasses import fields
 from random import Random
 from typing import Final, NamedTuple
 
@@ -19,6 +20,34 @@ from glassraft.simulation.world.swappable_node_classes import UNMUTATED_NODE_COM
 
 UNLIMITED_LOG_SIZE: Final = 1 << 30
 """A limit that exceeds the size of any log in the model, in entries and in bytes."""
+
+# fmt: off
+KNOWN_SERVER_ATTRIBUTES: Final = frozenset({
+    # Preserved.
+    "id", "current_term", "voted_for", "log", "commit_index", "last_applied", "role", "votes", "progress",
+    "durable_state",
+    # Constant.
+    "members", "peers", "settings", "rules", "assertions", "noop_command", "write_configuration", "read_chunk",
+    # Pending output and disk writes, of which there are none between events.
+    "durable_index", "next_ready", "trace_events", "_unsaved_from", "_outbox",
+    # Timing, and the hint that redirects clients.
+    "random", "now", "round", "heartbeat_due", "election_timeout_s", "election_deadline", "_timeout_drawn_at",
+    "leader_id",
+    # Extensions, which are outside the model.
+    "configurations", "is_stopping", "joined_after", "needs_snapshot", "pre_vote", "check_quorum", "flow_control",
+    "reads", "membership", "transfer", "compaction", "snapshots",
+})
+KNOWN_PROGRESS_ATTRIBUTES: Final = frozenset({
+    # Preserved.
+    "next_index", "match_index",
+    # Timing.
+    "round_in_flight", "sent_at", "must_send", "waits_for_heartbeat",
+    # Extensions.
+    "last_reply_at", "sent_index", "round_trip_s", "pipeline", "deferred_until", "deferred_until_bytes", "transfer",
+    "retain_after", "unacknowledged_rounds", "lease_start", "first_round", "match_known_in_round", "lost_entry",
+    "wants_snapshot", "created_at", "round_without_timeout",
+})
+# fmt: on
 
 
 class FollowerProgress(NamedTuple):
@@ -63,6 +92,15 @@ def freeze_server(server: Server, saved: HardState) -> FrozenServer:
             for id, progress in sorted(server.progress.items())
         ),
     )
+
+
+def find_unknown_attributes(server: Server) -> set[str]:
+    """Return the attributes that `freeze_server` neither preserves nor omits deliberately."""
+    return {
+        *(f"Server.{name}" for name in vars(server).keys() - KNOWN_SERVER_ATTRIBUTES),
+        *(f"Progress.{field.name}" for field in fields(Progress) if field.name not in KNOWN_PROGRESS_ATTRIBUTES),
+        *(f"Rules.{name}" for name in vars(server.rules)),
+    }
 
 
 class ServerConfig(NamedTuple):

@@ -1,6 +1,6 @@
 """Symmetry reduction: cluster states that differ only by a permutation of server IDs count as one state.
 
-This is always sound, because no Raft rule depends on the value of a server's ID.
+This assumes that no rule depends on the value of a server's ID.
 """
 
 from itertools import chain, groupby, permutations, product

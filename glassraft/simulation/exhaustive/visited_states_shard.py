@@ -65,6 +65,7 @@ class FrontierExpansion(NamedTuple):
     successors_by_shard: list[list[tuple[PackedState, PackedState]]]
     """The (successor, parent) state pairs, grouped by the search process that stores the successor."""
     violation: Violation | None
+    unknown_attributes: Collection[str] = ()
 
 
 class StateSpaceShard:
@@ -104,11 +105,12 @@ class StateSpaceShard:
     def expand_frontier(self, on_progress: Callable[[int], None]) -> FrontierExpansion:
         """Compute the successors of all frontier states, periodically reporting progress to `on_progress`."""
         reached: list[dict[PackedState, PackedState]] = [{} for _ in range(self._shard_count)]
+        transitions = self._cluster.transitions
         for done, parent in enumerate(self._frontier, 1):
             seen = set()
             for _, state, violation in self._successors(self._cluster, self.unpack_state(parent)):
                 if violation:
-                    return FrontierExpansion([], Violation(violation, parent))
+                    return FrontierExpansion([], Violation(violation, parent), transitions.unknown_attributes)
                 if state in seen:
                     continue  # Several actions lead to this state.
                 seen.add(state)
@@ -117,4 +119,4 @@ class StateSpaceShard:
                     reached[shard_index_for_state(packed, self._shard_count)].setdefault(packed, parent)
             if done % STATES_PER_PROGRESS_REPORT == 0:
                 on_progress(STATES_PER_PROGRESS_REPORT)
-        return FrontierExpansion([list(states.items()) for states in reached], None)
+        return FrontierExpansion([list(states.items()) for states in reached], None, transitions.unknown_attributes)

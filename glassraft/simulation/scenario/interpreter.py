@@ -107,6 +107,8 @@ class Scenario:
         self.record = record
         self.student_server = student_server
         self.broken_rule = broken_rule
+        self.disables_assertions = False
+        """Whether new clusters run without the servers' assertions, as a mutant always does."""
         self.lines: list[str] = []
         self.is_quiet = False
         self.shown: set[int] = set()

@@ -6,6 +6,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
 from glassraft._compat import current_path
+from glassraft.raft.assertions import NoAssertions
 from glassraft.raft.log import Log
 from glassraft.raft.messages import LogPosition
 from glassraft.raft.rules import Rules
@@ -82,7 +83,7 @@ def create_cluster(scenario: "Scenario", args: list[str]) -> None:
             ScenarioWorld,
             size,
             _build_raft_settings(cluster_options),
-            _build_node_components(cluster_options, scenario.student_server),
+            _build_node_components(cluster_options, scenario),
             scenario,
             member_ids=_parse_member_ids(cluster_options["names"], size) if "names" in cluster_options else (),
             spares=parse_positive_int(cluster_options["spare"], "spare") if "spare" in cluster_options else 0,
@@ -115,15 +116,17 @@ def _build_raft_settings(cluster_options: dict[str, str]) -> Settings:
         raise ScenarioError(str(error)) from None
 
 
-def _build_node_components(cluster_options: dict[str, str], student_server: type[Server] | None) -> NodeComponents:
+def _build_node_components(cluster_options: dict[str, str], scenario: "Scenario") -> NodeComponents:
     """Return the node implementation that the script's options select: broken rule, no-op entries, backtracking."""
     components = UNMUTATED_NODE_COMPONENTS
     if "broken" in cluster_options:
         from glassraft.simulation.mutants.raft import MUTANTS  # Imported lazily, because it loads the random faults.
 
         components = MUTANTS[parse_choice(cluster_options["broken"], MUTANTS, "broken rule")].components
-    if student_server is not None:
-        components = replace(components, server=student_server)
+    if scenario.disables_assertions:
+        components = replace(components, assertions=NoAssertions())
+    if scenario.student_server is not None:
+        components = replace(components, server=scenario.student_server)
     if not parse_on_off(cluster_options.get("empty_entries", "on"), "empty_entries"):
         components = replace(components, server=type("Server", (ServerWithoutNoop, components.server), {}))
     if (
