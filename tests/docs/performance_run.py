@@ -95,11 +95,11 @@ def measure_peers(quick: bool) -> Cells:
             "large_jobs_per_s": "16 threads, 10 KiB: jobs/s",
             "memory_mb": "memory of the largest node afterwards, MiB",
             "failover_gap_s": "failover after `kill -9`, s",
+            "control_gap_s": "control without a kill, s",
         }
-        if is_glassraft:
-            del rows["failover_gap_s"]  # The step `failover` measures it.
         if system is GlassraftSharedClient:
             del rows["latency_ms"], rows["cpu_per_job_ms"]  # A single thread shares nothing.
+            del rows["failover_gap_s"], rows["control_gap_s"]  # One client's retry delays would round the result.
         for figure, row in rows.items():
             if None not in (values := results.values(figure)):
                 yield row, system.name if is_glassraft else f"{system.name} {results.version}", values

@@ -99,8 +99,11 @@ class ReplicatedCompetitor(Competitor):
     node_count: ClassVar = 3
 
     @abstractmethod
-    def kill_leader(self) -> None:
-        """Kill the leader's process with SIGKILL. Call this at most once."""
+    def prepare_leader_kill(self) -> Callable[[], None]:
+        """Find the leader, and return a function that kills its process with SIGKILL.
+
+        Finding the leader can take longer than a failover, so the function must not query the cluster.
+        """
 
 
 def wait_until(condition: Callable[[], object], description: str, timeout_s: float = START_TIMEOUT_S) -> None:

@@ -4,6 +4,7 @@ import argparse
 import statistics
 import sys
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from functools import partial
 from pathlib import Path
 from typing import Final, TypeAlias
 
@@ -30,6 +31,8 @@ COMPETITORS: Final[Sequence[type[Competitor]]] = (Glassraft, GlassraftSharedClie
 DEFAULT_ROUND_COUNT: Final = 5
 ROUND_DURATION_ESTIMATE_S: Final = 30.0
 """Approximate seconds needed to run all measurements once on one system."""
+MAX_CONTROL_SHARE: Final = 0.25
+"""The largest result of the trials without a kill, as a share of the failover time, at which that time is reported."""
 
 Results: TypeAlias = Mapping[type[Competitor], SystemResults[CompetitorMetrics]]
 
@@ -42,7 +45,21 @@ def measure_competitors(
     competitors: Sequence[type[Competitor]], rounds: int, size: WorkloadSize, advance: ProgressCallback
 ) -> Results:
     """Benchmark each system `rounds` times, alternating between the systems and starting each one from scratch."""
-    return measure_in_rounds(competitors, rounds, lambda each: measurements.run_all_measurements(each, size), advance)
+    results = measure_in_rounds(competitors, rounds, partial(measurements.run_all_measurements, size=size), advance)
+    for result in results.values():
+        if _has_failed_control(result.rounds):
+            result.rounds = [each._replace(failover_gap_s=None) for each in result.rounds]
+    return results
+
+
+def _has_failed_control(rounds: Sequence[CompetitorMetrics]) -> bool:
+    """Return whether a system's failover time is too close to the result of its trials without a kill.
+
+    This compares medians, because rejecting single rounds would discard the fastest failovers.
+    """
+    failover_s = _median([each.failover_gap_s for each in rounds])
+    control_s = _median([each.control_gap_s for each in rounds])
+    return failover_s is not None and control_s is not None and control_s > MAX_CONTROL_SHARE * failover_s
 
 
 RESULT_TABLE_COLUMNS: Final[Mapping[str, Callable[[CompetitorMetrics], float | None]]] = {
@@ -52,6 +69,7 @@ RESULT_TABLE_COLUMNS: Final[Mapping[str, Callable[[CompetitorMetrics], float | N
     "16 threads, 10 KiB, jobs/s": lambda figures: figures.large_jobs_per_s,
     "submit, claim, complete, jobs/s": lambda figures: figures.end_to_end_per_s,
     "failover time, s": lambda figures: figures.failover_gap_s,
+    "control without a kill, s": lambda figures: figures.control_gap_s,
     "memory per node, MiB": lambda figures: figures.memory_mb,
 }
 
@@ -59,8 +77,11 @@ RESULT_TABLE_COLUMNS: Final[Mapping[str, Callable[[CompetitorMetrics], float | N
 WORKLOAD_DESCRIPTION: Final = (
     "There are four workloads. One client submits jobs of 100 B sequentially; the CPU time covers the client and all "
     "nodes. 16 threads of one process submit jobs, each with its own client unless stated otherwise. 4 threads "
-    "submit while 4 claim and complete, one job at a time. One client submits while the leader is killed with "
-    "SIGKILL. A dash means that the measurement does not apply to that system. The last column gives the first as a "
+    "submit while 4 claim and complete, one job at a time. A submission starts every "
+    f"{measurements.PROBE_INTERVAL_S * 1000:g} ms, without waiting for earlier ones, while the leader is killed with "
+    "SIGKILL; the failover time is the longest period without an acknowledgement. The control is the same trial "
+    "without the kill. A dash means that the measurement does not apply to that system, or that the control exceeded "
+    f"{MAX_CONTROL_SHARE:.0%} of the failover time. The last column gives the first as a "
     "multiple of the baselines: an fsync / an SQLite commit / an empty RPC."
 )
 
@@ -111,8 +132,7 @@ def plot_comparison(results: Results, path: Path) -> None:
     """Plot one bar chart per metric, with a bar for each competitor. May raise `NoMatplotlib`."""
     with create_plot(path, 2, 4, figsize=(13.5, 5.2), sharey=True) as (_, panels):
         names = [competitor.name for competitor in results]
-        panels[1][-1].set_axis_off()
-        for axes, (title, metric) in zip(panels.flat, RESULT_TABLE_COLUMNS.items(), strict=False):
+        for axes, (title, metric) in zip(panels.flat, RESULT_TABLE_COLUMNS.items(), strict=True):
             medians = [_median(list(map(metric, each.rounds))) for each in results.values()]
             colours = [BLUE if issubclass(competitor, Glassraft) else GREY for competitor in results]
             bars = axes.barh(names, [median or 0.0 for median in medians], color=colours, height=0.65)

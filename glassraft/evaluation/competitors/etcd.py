@@ -4,6 +4,7 @@ import http.client
 import itertools
 import json
 import subprocess
+from collections.abc import Callable
 from contextlib import ExitStack
 from typing import Any, ClassVar, Final
 
@@ -50,8 +51,8 @@ def _encode_varint(number: int) -> bytes:
 class Etcd(ReplicatedCompetitor):
     name: ClassVar = "etcd"
     settings: ClassVar = (
-        "3 nodes, each syncs before it responds; default settings (election timeout 1,000 ms); each job is a gRPC "
-        f"put, which is retried on another node after {REQUEST_TIMEOUT_S:g} s"
+        "3 nodes, each syncs before it responds; default settings (election timeout 1,000 to 2,000 ms); each job is "
+        "a gRPC put"
     )
     required_executables: ClassVar = ("etcd",)
     required_packages: ClassVar = ("grpc",)
@@ -87,8 +88,9 @@ class Etcd(ReplicatedCompetitor):
     def pids(self) -> list[int]:
         return [process.first_process_pid for process, _ in self._nodes]
 
-    def kill_leader(self) -> None:
-        self._nodes[0][0].kill()
+    def prepare_leader_kill(self) -> Callable[[], None]:
+        wait_until(self._move_leader_to_list_front, "etcd has a leader")
+        return self._nodes[0][0].kill
 
 
 def _is_leader(port: int) -> bool:

@@ -1,8 +1,9 @@
 """Benchmark adapters for Glassraft: one with a client per thread like the competitors, and one with a shared client."""
 
 import threading
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from contextlib import ExitStack
+from functools import partial
 from pathlib import Path
 from typing import Any, ClassVar, Final
 
@@ -10,6 +11,7 @@ from glassraft import __version__
 from glassraft.client.client import JobQueue
 from glassraft.evaluation.competitors import base
 from glassraft.evaluation.competitors.base import Client, ReplicatedCompetitor
+from glassraft.supervisor import wait_for_leader
 from glassraft.supervisor.local_cluster import LocalCluster
 from glassraft.tasks.registry import task
 from glassraft.worker.worker import THREAD_EXECUTOR, Worker
@@ -119,8 +121,9 @@ class Glassraft(ReplicatedCompetitor):
     def pids(self) -> list[int]:
         return [*self._cluster.pids().values()]
 
-    def kill_leader(self) -> None:
-        self._cluster.kill_leader()
+    def prepare_leader_kill(self) -> Callable[[], None]:
+        leader = wait_for_leader(self._cluster.config, base.START_TIMEOUT_S)
+        return partial(self._cluster.supervisor.kill, leader.id)
 
 
 class GlassraftSharedClient(Glassraft):
@@ -130,6 +133,7 @@ class GlassraftSharedClient(Glassraft):
     settings: ClassVar = (
         "as above, but all threads share one JobQueue, which batches concurrent submissions, and the library's "
         f"Worker claims and completes jobs with a concurrency of {WORKER_CONCURRENCY} and, like the others, no prefetch"
+        "; the failover time includes the shared client's pauses between retries"
     )
 
     def start(self, stack: ExitStack) -> None:

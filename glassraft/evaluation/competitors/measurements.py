@@ -1,17 +1,18 @@
 """The latency, throughput and failover measurements that are made on Glassraft and on each compared system."""
 
 import contextlib
+import queue
 import threading
 import time
-from collections.abc import Callable
+from collections.abc import Iterator
 from itertools import pairwise
 from typing import Final, NamedTuple
 
 from glassraft.errors import GlassraftError
 from glassraft.evaluation.benchmarks.footprint import read_cpu_time_s, read_resident_memory_mb
 from glassraft.evaluation.benchmarks.machine_baseline import time_calls_ms
-from glassraft.evaluation.competitors.base import Client, Competitor, ReplicatedCompetitor, Worker
-from glassraft.evaluation.harness.client_threads import ClientThreads
+from glassraft.evaluation.competitors.base import Client, Competitor, ReplicatedCompetitor, Worker, wait_until
+from glassraft.evaluation.harness.client_threads import ClientThreads, background_clients
 from glassraft.evaluation.harness.event_metrics import percentiles
 
 SMALL_PAYLOAD, LARGE_PAYLOAD = b"x" * 100, b"x" * 10 * 1024
@@ -22,7 +23,11 @@ END_TO_END_BENCHMARK_THREADS: Final = 4
 WARM_UP_JOBS: Final = 20
 JOB_POLL_INTERVAL_S: Final = 0.001
 FAILOVER_RETRY_DELAY_S: Final = 0.01
-LOAD_BEFORE_KILL_S, LOAD_AFTER_KILL_S = 0.5, 1.0
+LOAD_BEFORE_KILL_S, LOAD_AFTER_KILL_S = 0.5, 0.1
+PROBE_INTERVAL_S: Final = 0.01
+"""Seconds between the submissions of a failover trial, which limits the resolution of its result."""
+PROBE_CLIENTS: Final = 60
+"""Enough clients that one is always free, even if every submission waits for `REQUEST_TIMEOUT_S`."""
 MEASUREMENT_TIMEOUT_S: Final = 60.0
 
 
@@ -49,6 +54,8 @@ class CompetitorMetrics(NamedTuple):
     end_to_end_per_s: float | None
     failover_gap_s: float | None
     memory_mb: float | None
+    control_gap_s: float | None = None
+    """The result of a failover trial in which no node is killed."""
 
 
 def run_all_measurements(competitor: Competitor, size: WorkloadSize) -> CompetitorMetrics:
@@ -58,14 +65,19 @@ def run_all_measurements(competitor: Competitor, size: WorkloadSize) -> Competit
     small_per_s = _measure_submit_throughput(competitor, SMALL_PAYLOAD, size.throughput_duration_s)
     large_per_s = _measure_submit_throughput(competitor, LARGE_PAYLOAD, size.throughput_duration_s)
     memory = [read_resident_memory_mb(pid) for pid in competitor.pids()]
+    control_gap_s = failover_gap_s = None
+    if isinstance(competitor, ReplicatedCompetitor):
+        control_gap_s = _measure_failover_downtime(competitor, is_control=True)
+        failover_gap_s = _measure_failover_downtime(competitor)
     return CompetitorMetrics(
         latency_ms,
         cpu_per_job_ms,
         small_per_s,
         large_per_s,
         end_to_end_per_s,
-        _measure_failover_downtime(competitor) if isinstance(competitor, ReplicatedCompetitor) else None,
+        failover_gap_s,
         max(memory, default=None),
+        control_gap_s,
     )
 
 
@@ -147,38 +159,75 @@ def _measure_end_to_end_throughput(competitor: Competitor, jobs: int) -> float |
         return sum(done) / elapsed_s
 
 
-def _measure_failover_downtime(competitor: ReplicatedCompetitor) -> float:
-    """Kill the leader, and return the longest time in seconds between two responses to a client that fails over."""
-    response_times: list[float] = []
-    with contextlib.closing(_FailoverClient(competitor)) as client:
+def _measure_failover_downtime(competitor: ReplicatedCompetitor, *, is_control: bool = False) -> float:
+    """Kill the leader, and return the longest time in seconds without an acknowledgement until the system recovers.
 
-        def submit_until(is_over: Callable[[], bool]) -> None:
-            while not is_over():
-                if client.submit():
-                    response_times.append(time.perf_counter())
-
-        started_at = time.perf_counter()
-        submit_until(lambda: time.perf_counter() > started_at + LOAD_BEFORE_KILL_S and bool(response_times))
+    A control trial takes the same steps, except for the kill.
+    """
+    kill_leader = competitor.prepare_leader_kill()
+    with _send_probes(competitor) as probes:
+        time.sleep(LOAD_BEFORE_KILL_S)
         killed_at = time.perf_counter()
-        competitor.kill_leader()
-        exited_at = time.perf_counter()
+        if not is_control:
+            kill_leader()
+        # Only a later submission shows recovery, because the old leader may have committed an earlier one.
+        exited_by = time.perf_counter() + LOAD_AFTER_KILL_S
+        wait_until(
+            lambda: any(probe.sent_at > exited_by for probe in probes),
+            f"{competitor.name} acknowledges a submission in the failover trial",
+            MEASUREMENT_TIMEOUT_S,
+        )
+    recovered_at = min(probe.acknowledged_at for probe in probes if probe.sent_at > exited_by)
+    times = sorted(probe.acknowledged_at for probe in probes if killed_at < probe.acknowledged_at <= recovered_at)
+    return max(later - earlier for earlier, later in pairwise([killed_at, *times]))
 
-        def has_recovered() -> bool:
-            if time.perf_counter() > killed_at + MEASUREMENT_TIMEOUT_S:
-                raise GlassraftError(
-                    f"{competitor.name}: no response within {MEASUREMENT_TIMEOUT_S:g} s after its leader was killed"
-                )
-            return response_times[-1] > exited_at and time.perf_counter() > exited_at + LOAD_AFTER_KILL_S
 
-        submit_until(has_recovered)
-    return max(later - earlier for earlier, later in pairwise(response_times) if later > killed_at)
+class _Probe(NamedTuple):
+    """The `perf_counter` times of a successful submission in a failover trial."""
+
+    sent_at: float
+    acknowledged_at: float
+
+
+@contextlib.contextmanager
+def _send_probes(competitor: Competitor) -> Iterator[list[_Probe]]:
+    """Start a submission every `PROBE_INTERVAL_S` until the block ends, and yield a growing list of the successes.
+
+    A submission does not wait for earlier ones. A request that is lost with the leader blocks its client until a
+    timeout, so a single client would round the failover time up to a multiple of that timeout.
+    """
+    probes: list[_Probe] = []
+    free_clients: queue.SimpleQueue[_FailoverClient] = queue.SimpleQueue()
+    pacing = threading.Lock()
+    has_ended = threading.Event()
+
+    def send_probe() -> None:
+        with pacing:
+            if has_ended.wait(PROBE_INTERVAL_S):
+                return
+        client = free_clients.get()
+        sent_at = time.perf_counter()
+        if client.submit():
+            probes.append(_Probe(sent_at, time.perf_counter()))
+        free_clients.put(client)
+
+    with contextlib.ExitStack() as stack:
+        for number in range(PROBE_CLIENTS):
+            client = _FailoverClient(competitor, number % competitor.node_count)
+            stack.callback(client.close)
+            client.submit()  # Connect before the trial.
+            free_clients.put(client)
+        stack.enter_context(background_clients(PROBE_CLIENTS, send_probe))
+        stack.callback(has_ended.set)
+        yield probes
 
 
 class _FailoverClient:
     """A client that switches to the next node whenever a request fails."""
 
-    def __init__(self, competitor: Competitor) -> None:
-        self._competitor, self._node = competitor, 0
+    def __init__(self, competitor: Competitor, first_node: int) -> None:
+        self._competitor = competitor
+        self._node = first_node
         self._client: Client | None = None
 
     def submit(self) -> bool:

@@ -2,6 +2,7 @@
 
 import sys
 import xmlrpc.client
+from collections.abc import Callable
 from contextlib import ExitStack
 from typing import Any, ClassVar
 
@@ -38,7 +39,7 @@ class PySyncObj(ReplicatedCompetitor):
     settings: ClassVar = (
         "3 nodes with a journal that is never synced; batching off (by default each call waits 0.1 s for others); "
         "otherwise default settings (election timeout 400 to 1,400 ms). PySyncObj has no client protocol, so each "
-        f"node runs an XML-RPC server, and clients retry on another node after {REQUEST_TIMEOUT_S:g} s"
+        "node runs an XML-RPC server"
     )
     required_packages: ClassVar = ("pysyncobj",)
     install_command: ClassVar = "pip install pysyncobj"
@@ -65,6 +66,6 @@ class PySyncObj(ReplicatedCompetitor):
     def pids(self) -> list[int]:
         return [process.first_process_pid for process, _ in self._nodes]
 
-    def kill_leader(self) -> None:
+    def prepare_leader_kill(self) -> Callable[[], None]:
         leaders = [node for node, port in self._nodes if _connect(port).leads()]
-        leaders[0].kill()
+        return leaders[0].kill

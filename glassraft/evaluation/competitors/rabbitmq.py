@@ -5,6 +5,7 @@ import os
 import secrets
 import socket
 import subprocess
+from collections.abc import Callable
 from contextlib import ExitStack
 from functools import partial
 from pathlib import Path
@@ -148,10 +149,10 @@ class RabbitMqCluster:
     def pids(self) -> list[int]:
         return [int((self._directory / f"r{number}" / "pid").read_text()) for number in range(NODE_COUNT)]
 
-    def kill_queue_leader(self) -> None:
-        """Kill the node that leads the only queue, with SIGKILL."""
+    def find_queue_leader(self) -> ProcessGroup:
+        """Return the node that leads the only queue."""
         [queue] = json.loads(self._run_rabbitmqctl("list_queues", "name", "leader", "--formatter", "json"))
-        self._nodes[int(queue["leader"].removeprefix("r").partition("@")[0])].kill()
+        return self._nodes[int(queue["leader"].removeprefix("r").partition("@")[0])]
 
 
 class RabbitMq(ReplicatedCompetitor):
@@ -160,7 +161,8 @@ class RabbitMq(ReplicatedCompetitor):
     name: ClassVar = "RabbitMQ"
     settings: ClassVar = (
         "3 nodes, a quorum queue with clients connected to its leader, persistent messages with publisher confirms, "
-        "workers with a prefetch of 1; otherwise default settings"
+        "workers with a prefetch of 1; otherwise default settings (followers start an election soon after their "
+        "connection to the leader's node closes)"
     )
     required_executables: ClassVar = RABBITMQ_EXECUTABLES
     required_packages: ClassVar = ("pika",)
@@ -188,5 +190,5 @@ class RabbitMq(ReplicatedCompetitor):
     def pids(self) -> list[int]:
         return self._cluster.pids()
 
-    def kill_leader(self) -> None:
-        self._cluster.kill_queue_leader()
+    def prepare_leader_kill(self) -> Callable[[], None]:
+        return self._cluster.find_queue_leader().kill
