@@ -14,6 +14,7 @@ from glassraft.evaluation.competitors.task_queues import cli, systems
 from glassraft.evaluation.competitors.task_queues.measurements import RoundResult
 from glassraft.evaluation.harness.cluster_settings import ClusterSettings
 from glassraft.evaluation.harness.load_test_results import format_size
+from glassraft.util.plurals import format_count
 from tests.docs.performance_run import STORED_RUN_DIR
 
 LINE_LENGTH = 120
@@ -121,8 +122,10 @@ def format_scenario_row(case: str, run: dict[str, str]) -> Sequence[str]:
     jobs = int(run["submissions"])
     assert (run["leader_killed"] == "1") == ("killed" in case)
     assert int(run["acknowledged"]) == jobs, "the README says that every submission was acknowledged"
+    unplanned = int(run["elections"]) - 1 - int(run["leader_killed"])
+    note = f", {format_count(unplanned, 'unplanned election')}" if unplanned > 0 else ""
     return (
-        f"{case}: {jobs:,} jobs of {format_size(int(run['payload_bytes']))}",
+        f"{case}: {jobs:,} jobs of {format_size(int(run['payload_bytes']))}{note}",
         f"{float(run['jobs_per_s']):,.0f}",
         f"{float(run['client_p50_ms']):,.0f}",
         f"{float(run['client_max_ms']):,.0f}",
@@ -136,7 +139,14 @@ def readme_scenarios_table() -> Sequence[str]:
     runs = read_rows("evaluation")
     counts, sizes = ([each for each in runs if each["scenario"] == name] for name in ("messages", "payload"))
     cases = {"Few": counts[0], "Many": counts[-2], "Small": sizes[0], "Large": sizes[-2], "Leader killed": counts[-1]}
-    headings = ["Case", "Jobs/s", "Median, ms", "Slowest, ms", "Messages per job", "Lost messages"]
+    headings = [
+        "Case",
+        "Submissions/s",
+        "Median, ms",
+        "Slowest, ms",
+        "Messages between nodes, per job",
+        "Lost messages",
+    ]
     rows = [format_scenario_row(case, run) for case, run in cases.items()]
     return [describe_scenario_cluster(runs[0]), "", *format_table(headings, rows)]
 

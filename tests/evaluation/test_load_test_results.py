@@ -4,6 +4,7 @@ import csv
 import math
 import struct
 import sys
+from dataclasses import replace
 
 import pytest
 
@@ -58,7 +59,7 @@ def test_table_labels_each_run_and_is_aligned():
     text = format_table(RESULTS)
     assert "100 x 64 B, leader killed" in text
     assert "50 x 1 KiB" in text
-    assert len({len(line) for line in text.splitlines()[:-1]}) == 1
+    assert len({len(line) for line in text.splitlines()[: 2 + len(RESULTS)]}) == 1
 
 
 def test_table_and_csv_show_a_failover_that_delays_a_single_submission(tmp_path):
@@ -67,6 +68,38 @@ def test_table_and_csv_show_a_failover_that_delays_a_single_submission(tmp_path)
     with (tmp_path / "out.csv").open(newline="") as file:
         row = next(csv.DictReader(file))
     assert (row["client_p99_ms"], row["client_max_ms"], row["lost_under_load"]) == ("2.000", "900.000", "9")
+
+
+def make_result_with_elections(elections: int, kill: bool) -> LoadRunResult:
+    result = make_result(LoadRunSpec("messages", 100, 64, kill=kill))
+    return replace(result, metrics=replace(result.metrics, elections=elections))
+
+
+@pytest.mark.parametrize(
+    ("elections", "kill", "expected"),
+    [
+        (1, False, []),
+        (2, True, []),
+        (2, False, ["100 x 64 B: 1 unplanned election"]),
+        (4, True, ["100 x 64 B, leader killed: 2 unplanned elections"]),
+    ],
+)
+def test_table_reports_elections_that_neither_startup_nor_the_kill_explains(elections, kill, expected):
+    lines = format_table([make_result_with_elections(elections, kill)]).splitlines()
+    assert [line for line in lines if "election" in line] == expected
+
+
+@pytest.mark.thorough
+def test_plot_reports_unplanned_elections_and_has_its_legend_outside_the_data(tmp_path, monkeypatch):
+    figures = []
+    figure_type = pytest.importorskip("matplotlib.figure").Figure
+    monkeypatch.setattr(figure_type, "savefig", lambda figure, *_, **__: figures.append(figure))
+    plots.plot_parameter_sweep([make_result_with_elections(2, False)], "messages", tmp_path / "out.png")
+    [figure] = figures
+    figure.draw_without_rendering()
+    latency = figure.axes[0]
+    assert not latency.get_legend().get_window_extent().overlaps(latency.get_window_extent())
+    assert any("100 x 64 B: 1 unplanned election" in text.get_text() for text in figure.texts)
 
 
 def test_format_size_uses_kib_only_for_exact_multiples():

@@ -83,13 +83,15 @@ def test_load_benchmark_writes_csv_and_plots(small_runs, tmp_path, capsys):
 
 
 @pytest.mark.thorough
-def test_csv_is_written_without_matplotlib(monkeypatch, tmp_path, capsys):
+def test_csv_is_written_and_old_plot_is_kept_without_matplotlib(monkeypatch, tmp_path, capsys):
     def fail_import() -> object:
         raise plots.NoMatplotlib("matplotlib is not installed")
 
     monkeypatch.setattr(load_and_payload, "plan_load_and_payload_runs", lambda quick: SMALL_RUNS[:1])
     monkeypatch.setattr(plots, "import_pyplot", fail_import)
+    (tmp_path / "messages.png").write_text("old")
     assert main(["--out", str(tmp_path)]) == 1
+    assert (tmp_path / "messages.png").read_text() == "old"
     assert (tmp_path / "evaluation.csv").stat().st_size > 0
     assert "matplotlib is not installed" in capsys.readouterr().err
 

@@ -1,5 +1,7 @@
 """Tests that unwritable output files are reported before anything is measured."""
 
+import sys
+
 import pytest
 
 from glassraft.evaluation.__main__ import main
@@ -25,6 +27,18 @@ def test_unwritable_csv_or_plot_is_reported_before_measuring(monkeypatch, tmp_pa
     (tmp_path / name).mkdir()
     assert main(["--out", str(tmp_path)]) == 1
     assert name in capsys.readouterr().err
+
+
+def test_missing_matplotlib_and_outdated_plots_are_reported_before_measuring(monkeypatch, tmp_path, capsys):
+    monkeypatch.setitem(sys.modules, "matplotlib", None)
+    monkeypatch.setattr(load_and_payload, "run_benchmark", fail_if_called)
+    (tmp_path / "payload.png").write_text("old")
+    with pytest.raises(AssertionError, match="it was measured"):
+        main(["--out", str(tmp_path)])
+    errors = capsys.readouterr().err
+    assert "pip install matplotlib" in errors
+    assert "payload.png will still show an earlier run" in errors
+    assert "messages.png" not in errors
 
 
 def test_unwritable_report_is_reported_before_measuring(monkeypatch, tmp_path, capsys):

@@ -9,6 +9,7 @@ import random
 import sys
 import threading
 import time
+from collections.abc import Iterable
 from contextlib import ExitStack
 from itertools import combinations
 from pathlib import Path
@@ -185,6 +186,18 @@ def _read_cluster(path: Path | None) -> tuple[int, ClusterSettings]:
     return len(config.nodes), ClusterSettings(config.timings, config.raft)
 
 
+def _check_matplotlib(plot_paths: Iterable[Path]) -> bool:
+    """Return True if plots can be drawn. Otherwise print a warning, and name the plots that will be out of date."""
+    try:
+        plots.import_pyplot()
+    except plots.NoMatplotlib:
+        print(f"evaluation: only {CSV_NAME} will be written; for plots, run pip install matplotlib", file=sys.stderr)
+        for path in filter(Path.exists, plot_paths):
+            print(f"evaluation: {path} will still show an earlier run", file=sys.stderr)
+        return False
+    return True
+
+
 def run_from_cli(options: argparse.Namespace) -> int:
     configured_nodes, settings = _read_cluster(options.config)
     nodes = options.nodes or configured_nodes
@@ -203,6 +216,7 @@ def run_from_cli(options: argparse.Namespace) -> int:
     plot_paths = {spec.scenario: out / f"{spec.scenario}.png" for spec in planned}
     out.mkdir(parents=True, exist_ok=True)
     cli_options.check_writable(csv_path, *plot_paths.values())
+    can_plot = _check_matplotlib(plot_paths.values())
     try:
         with Progress("submissions", sum(spec.submissions for spec in planned)) as progress:
             results = [run_benchmark(spec, nodes, options.seed, progress.advance, settings) for spec in planned]
@@ -212,8 +226,9 @@ def run_from_cli(options: argparse.Namespace) -> int:
     console.print_line(format_table(results))
     write_csv(results, csv_path)
     console.print_line(f"wrote {csv_path}")
-    for path in plot_paths.values():
-        path.unlink(missing_ok=True)  # An old plot would not match the new CSV file.
+    if can_plot:
+        for path in plot_paths.values():
+            path.unlink(missing_ok=True)  # An old plot would not match the new CSV file.
     for scenario, path in plot_paths.items():
         plots.plot_parameter_sweep(results, scenario, path)
         console.print_line(f"wrote {path}")

@@ -23,6 +23,11 @@ RAFT_MESSAGE_KINDS = (
 
 VariedParameterName = Literal["messages", "payload", "nodes", "clients", "loss", "delay"]
 
+TABLE_LEGEND = (
+    "Times are a client's wait for one submission. No worker runs the jobs. Only messages between nodes are counted.",
+    "A message counts as lost if its receiver did not log it, which includes the last few that a killed node received.",
+)
+
 
 @dataclass(frozen=True, slots=True)
 class LoadRunSpec:
@@ -87,6 +92,12 @@ class LoadRunResult:
     def messages_per_job(self) -> float:
         return self.metrics.messages_under_load.sent / self.acknowledged if self.acknowledged else math.nan
 
+    @property
+    def unplanned_elections(self) -> int:
+        """Number of elections won besides the cluster's first, and the one that replaces a killed leader."""
+        planned = 2 if self.spec.kill else 1
+        return max(0, self.metrics.elections - planned)
+
     def total_message_counts(self) -> MessageCount:
         counts = self.metrics.messages.values()
         return MessageCount(sum(count.sent for count in counts), sum(count.received for count in counts))
@@ -140,17 +151,27 @@ def _percentile_columns(name: str, times: Percentiles) -> dict[str, object]:
 
 def format_table(results: Sequence[LoadRunResult]) -> str:
     """Format load benchmark results as a text table with one line per run."""
-    head = f"{'run':<30}{'jobs/s':>8}{'median ms':>11}{'slowest ms':>12}{'messages':>10}{'per job':>9}{'lost':>6}"
+    head = (
+        f"{'run':<30}{'submissions/s':>13}{'median ms':>11}{'slowest ms':>12}{'messages':>10}{'per job':>9}{'lost':>6}"
+    )
     lines = [head, "-" * len(head)]
     for result in results:
         messages = result.metrics.messages_under_load
         lines.append(
-            f"{result.spec!s:<30}{result.metrics.jobs_per_s:>8.0f}"
+            f"{result.spec!s:<30}{result.metrics.jobs_per_s:>13.0f}"
             f"{result.median_latency_ms:>11.1f}{result.max_latency_ms:>12.1f}"
             f"{messages.sent:>10}{result.messages_per_job:>9.1f}{messages.lost:>6}"
         )
-    legend = "Times are a client's wait for one submission. Lost messages were sent between nodes but never received."
-    return "\n".join([*lines, legend])
+    return "\n".join([*lines, *TABLE_LEGEND, *describe_unplanned_elections(results)])
+
+
+def describe_unplanned_elections(results: Sequence[LoadRunResult]) -> list[str]:
+    """Return a line for each run that had unplanned elections, because its figures may include the wait for them."""
+    return [
+        f"{result.spec}: {format_count(result.unplanned_elections, 'unplanned election')}"
+        for result in results
+        if result.unplanned_elections
+    ]
 
 
 def format_size(count: int) -> str:

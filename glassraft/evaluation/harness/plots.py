@@ -11,7 +11,13 @@ from typing import Any
 
 from glassraft import __version__
 from glassraft.errors import GlassraftError
-from glassraft.evaluation.harness.load_test_results import LoadRunResult, LoadRunSpec, VariedParameterName, format_size
+from glassraft.evaluation.harness.load_test_results import (
+    LoadRunResult,
+    LoadRunSpec,
+    VariedParameterName,
+    describe_unplanned_elections,
+    format_size,
+)
 from glassraft.util.plurals import format_count
 
 BLUE, ORANGE, GREEN, PINK, GREY = "#0072B2", "#E69F00", "#009E73", "#CC79A7", "#5B6470"
@@ -40,11 +46,11 @@ class NoMatplotlib(GlassraftError):
 def plot_parameter_sweep(results: Sequence[LoadRunResult], scenario: VariedParameterName, path: Path) -> None:
     """Plot the runs that vary one parameter, such as the payload size, to `path`. May raise `NoMatplotlib`."""
     runs = [result for result in results if result.spec.scenario == scenario]
-    with create_plot(path, 1, 4, figsize=(12, 3.7), width_ratios=(1.25, 1, 1, 1)) as (figure, panels):
+    with create_plot(path, 1, 4, figsize=(12.6, 3.7), width_ratios=(1.1, 1, 1, 1)) as (figure, panels):
         latency, throughput, messages, lost = panels
         _draw_latency(latency, runs)
-        _draw_bars(throughput, "Throughput (jobs/s)", GREEN, [run.metrics.jobs_per_s for run in runs])
-        _draw_bars(messages, "Messages per job", BLUE, [run.messages_per_job for run in runs], digits=1)
+        _draw_bars(throughput, "Submissions per second", GREEN, [run.metrics.jobs_per_s for run in runs])
+        _draw_bars(messages, "Messages between nodes, per job", BLUE, [run.messages_per_job for run in runs], digits=1)
         _draw_bars(lost, "Lost messages", ORANGE, [run.metrics.messages_under_load.lost for run in runs])
         labels = [_format_tick_label(run.spec) for run in runs]
         for axes in panels:
@@ -53,7 +59,8 @@ def plot_parameter_sweep(results: Sequence[LoadRunResult], scenario: VariedParam
         title = f"{PLOT_TITLES[scenario]}: {_describe_common_parameters(runs)}"
         figure.suptitle(title, x=0.01, ha="left", fontsize=12, weight="bold")
         if runs:
-            figure.supxlabel(f"Glassraft {__version__}: {runs[0].settings}", x=0.01, ha="left", fontsize=9, color=GREY)
+            notes = [f"Glassraft {__version__}: {runs[0].settings}", *describe_unplanned_elections(runs)]
+            figure.supxlabel("\n".join(notes), x=0.01, ha="left", fontsize=9, color=GREY)
         figure.get_layout_engine().set(w_pad=0.1, h_pad=0.08)
 
 
@@ -124,9 +131,8 @@ def _draw_latency(axes: Any, runs: Sequence[LoadRunResult]) -> None:
     axes.margins(x=0.12, y=0.15)
     label_logarithmic_axis(axes.yaxis)
     axes.grid(axis="y")
-    low, high = axes.get_ylim()
-    axes.set_ylim(low, high * (high / low) ** 0.12)  # Leaves space for the legend.
-    axes.legend(ncols=2, loc="upper left", borderaxespad=0.1)
+    # Inside the axes, the legend's markers would look like measurements.
+    axes.legend(loc="upper left", bbox_to_anchor=(1, 1), frameon=True, handlelength=1, handletextpad=0.4)
     axes.set_title("Latency at the client (ms, log scale)")
 
 
