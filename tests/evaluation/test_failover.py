@@ -1,5 +1,7 @@
 """Tests of the failover benchmark, which measures how long clients wait when the leader fails."""
 
+from unittest.mock import MagicMock
+
 import pytest
 
 from glassraft.evaluation.benchmarks import failover
@@ -15,6 +17,23 @@ def test_timings_include_gap_and_call_that_started_before_fault() -> None:
         TimedSubmission(10.25, 10.75),
     ]
     assert compute_client_wait_times(calls, 10.0, 11.0) == FailoverTimings(0.75, 1.0, 0.375, 1.0)
+
+
+def test_no_trial_inherits_the_client_of_an_earlier_one(monkeypatch) -> None:
+    clients = []
+    monkeypatch.setattr(failover, "LocalCluster", MagicMock())
+    monkeypatch.setattr(failover, "JobQueue", lambda *_, **__: MagicMock())
+    monkeypatch.setattr(failover, "_run_trial", lambda cluster, queue, *_: clients.append(queue))
+    failover.measure_failovers(["cut off", "killed"], 2, lambda *_: None)
+    assert len(set(clients)) == 4
+
+
+def test_submission_is_acknowledged_before_the_fault_even_if_client_threads_start_late(monkeypatch) -> None:
+    steps = MagicMock()
+    monkeypatch.setattr(failover, "wait_for_leader", MagicMock())
+    monkeypatch.setattr(failover, "background_clients", MagicMock())
+    failover._run_trial(steps.cluster, steps.queue, "killed", 0)
+    assert [name for name, *_ in steps.method_calls][:2] == ["queue.submit", "cluster.supervisor.kill"]
 
 
 @pytest.mark.thorough

@@ -3,7 +3,8 @@
 Several threads submit jobs to three nodes while the leader is killed with SIGKILL, paused, partitioned from the
 others, made to transfer leadership, or stopped, which also transfers leadership (diss. §3.10). Each fault is
 repeated many times. The benchmark reports the longest time without a response to any client, and the longest
-request compared with a normal one. The exit status is 1 if a submission failed.
+request compared with a normal one. As a control, it also reports trials in which the leader is left running.
+The exit status is 1 if a submission failed.
 """
 
 import argparse
@@ -104,12 +105,19 @@ def _transfer_leadership(cluster: LocalCluster, leader: int) -> Iterator[None]:
     yield
 
 
+@contextmanager
+def _leave_leader_running(cluster: LocalCluster, leader: int) -> Iterator[None]:
+    """Inject no fault. This control shows the gaps that the host and the benchmark itself cause."""
+    yield
+
+
 LEADER_FAULT_INJECTORS: Final[Mapping[str, Callable[[LocalCluster, int], AbstractContextManager[None]]]] = {
     "killed": _kill_leader,
     "paused": _pause_leader,
     "cut off": _isolate_leader,
     "handed over": _transfer_leadership,
     "stopped": _stop_leader_gracefully,
+    "left running": _leave_leader_running,
 }
 """A context manager for each fault, which injects it into the leader on entry and undoes it on exit."""
 
@@ -122,13 +130,12 @@ def measure_failovers(
 ) -> TimingsByFault:
     """Time repeated failovers for each fault. Raise `GlassraftError` if a submission or a node's recovery fails."""
     results: dict[str, list[FailoverTimings]] = {fault: [] for fault in faults}
-    with (
-        LocalCluster(NODE_COUNT, settings={"allow_faults": True}) as cluster,
-        JobQueue(cluster.config.path, timeout_s=SUBMIT_TIMEOUT_S) as queue,
-    ):
+    with LocalCluster(NODE_COUNT, settings={"allow_faults": True}) as cluster:
         for _ in range(trials):
             for fault in faults:
-                results[fault].append(_run_trial(cluster, queue, fault, steady_s))
+                # The previous trial's client may still avoid the node that was silent, even if that node is elected.
+                with JobQueue(cluster.config.path, timeout_s=SUBMIT_TIMEOUT_S) as queue:
+                    results[fault].append(_run_trial(cluster, queue, fault, steady_s))
                 advance(1, f"leader {fault}")
     return results
 
@@ -141,6 +148,7 @@ def _run_trial(cluster: LocalCluster, queue: JobQueue, fault: str, steady_s: flo
         queue.submit(NO_OP_TASK)
         calls.append(TimedSubmission(started_at, time.monotonic()))
 
+    submit()  # A gap can be measured only if a response precedes the fault.
     leader = wait_for_leader(cluster.config, LEADER_WAIT_TIMEOUT_S).id
     # The fault is undone after the clients have stopped, so the old leader's return is not measured.
     with ExitStack() as undo, background_clients(CLIENT_THREADS, submit) as clients:

@@ -101,7 +101,7 @@ def _build_failover_sections(settings: ReportSettings) -> BenchmarkSectionGroup:
             "Failover under load",
             f"Three nodes with the default settings, and {failover.CLIENT_THREADS} clients that submit jobs "
             "sequentially. Unavailability is the longest period in which no client receives a response. No "
-            "submission failed.",
+            "submission failed. The trials in which the leader is left running are a control.",
             rows,
             settings.try_draw_plot("gaps", partial(failover.plot_failovers, results)),
             format_raw_measurements(silences),
