@@ -8,6 +8,7 @@ from glassraft.simulation import __main__ as command
 from glassraft.simulation.exhaustive.cli import (
     BROKEN_RULE_LESSONS_PATH,
     SEARCH_BOUNDS_BY_MUTANT,
+    counterexample_to_script,
     find_shortest_counterexample,
     format_search_bounds,
     lesson_path_for_broken_rule,
@@ -82,6 +83,8 @@ def test_claimed_shortest_length_matches_model_checker(name: str) -> None:
         assert BrokenRuleLessonHeader.parse(load_script(name)).length.startswith(
             f"Shortest: {len(result.counterexample)} moves, "
         )
+        script = counterexample_to_script(name, result.plan.bounds, result.counterexample)
+        assert result.violation in violated_properties(run_script_line_by_line(script))
 
 
 def test_shortest_option_prints_counterexample_or_reports_rule_unreachable(capsys: pytest.CaptureFixture[str]) -> None:

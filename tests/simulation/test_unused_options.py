@@ -16,8 +16,11 @@ from glassraft.simulation.__main__ import parse_arguments
         ("--broken all --tries 2 --within 5 --jobs 2", "--seeds=5 --first=1 --executor=dask://127.0.0.1:1"),
         ("--shortest votes-twice --jobs 2", "--nodes=3 --broken=votes-twice --seed=1 --shrink"),
         ("--shortest changes-before-its-first-commit", "--jobs=2"),
-        ("--exhaustive --nodes 2 --terms 2 --entries 1 --crashes 1 --late 1", "--shortest=votes-twice"),
-        ("--exhaustive --by-messages --most-states 9 --broken votes-twice --jobs 2", "--seed=1 --record=out"),
+        (
+            "--exhaustive --nodes 2 --terms 2 --entries 1 --crashes 1 --late 1 --batch 1 --record out",
+            "--shortest=votes-twice",
+        ),
+        ("--exhaustive --by-messages --most-states 9 --broken votes-twice --jobs 2", "--seed=1 --record=out --late=1"),
         ("--play file --record out --broken votes-twice", "--exhaustive --seed=1"),
     ],
 )
