@@ -99,7 +99,7 @@ def measure_peers(quick: bool) -> Cells:
         }
         if system is GlassraftSharedClient:
             del rows["latency_ms"], rows["cpu_per_job_ms"]  # A single thread shares nothing.
-            del rows["failover_gap_s"], rows["control_gap_s"]  # One client's retry delays would round the result.
+            del rows["failover_gap_s"], rows["control_gap_s"]  # These trials also have a single thread.
         for figure, row in rows.items():
             if None not in (values := results.values(figure)):
                 yield row, system.name if is_glassraft else f"{system.name} {results.version}", values

@@ -99,8 +99,10 @@ class Glassraft(ReplicatedCompetitor):
     name: ClassVar = "Glassraft"
     settings: ClassVar = (
         "3 nodes, each syncs before it responds; default settings (election timeout 600 to 1,200 ms, which followers "
-        "skip if they detect that the leader's process has exited)"
+        "skip if they detect that the leader's process has exited); the failover trial has one client, which "
+        "retries by itself"
     )
+    has_client_failover: ClassVar = True
 
     def start(self, stack: ExitStack) -> None:
         self._cluster = stack.enter_context(LocalCluster(self.node_count))
@@ -133,7 +135,6 @@ class GlassraftSharedClient(Glassraft):
     settings: ClassVar = (
         "as above, but all threads share one JobQueue, which batches concurrent submissions, and the library's "
         f"Worker claims and completes jobs with a concurrency of {WORKER_CONCURRENCY} and, like the others, no prefetch"
-        "; the failover time includes the shared client's pauses between retries"
     )
 
     def start(self, stack: ExitStack) -> None:
