@@ -177,8 +177,8 @@ class NodeService:
         """Return this node's recent events.
 
         Returns `{"events": JSON list, "next": int}` with the events (docs/events.md) after number `since`, up to 2,000
-        or about 1 MiB. Pass `next` as the next `since`. If `since` is too old, the first event is a `state` event with
-        the node's full state.
+        or about 1 MiB. Pass 0 to begin at the node's latest start, and then `next` as the next `since`. If those events
+        are too old, the first event is a `state` event with the node's full state.
         """
         return read_logged_events(self._backend.writer, since)
 
