@@ -161,6 +161,7 @@ def measure_failover(quick: bool) -> Cells:
         "stopped": "stopped with SIGTERM",
         "paused": "paused",
         "cut off": "partitioned",
+        "left running": "left running, as a control",
     }
     for fault, trials in failover.measure_failovers([*rows], 1 if quick else 10, ignore_progress, 0.3).items():
         yield rows[fault], "Failover time, ms", [1000 * each.longest_gap_s for each in trials]

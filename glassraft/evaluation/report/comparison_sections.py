@@ -38,7 +38,16 @@ SECTION_INTRO_BY_VARIED_PARAMETER: Final[Mapping[VariedParameterName, str]] = {
 LATENCY_HEADINGS: Final = ("commit p50", "p95", "p99", "call p50", "p95", "p99")
 """The headings of the latency columns, whose values are in milliseconds."""
 
-TABLE_HEADINGS: Final = ("run", "jobs/s", *LATENCY_HEADINGS, "messages sent", "lost", "elections", "client p50", "max")
+TABLE_HEADINGS: Final = (
+    "run",
+    "submissions/s",
+    *LATENCY_HEADINGS,
+    "messages sent",
+    "lost",
+    "elections",
+    "client p50",
+    "max",
+)
 
 RUN_DURATION_ESTIMATE_S: Final = 5.0
 
