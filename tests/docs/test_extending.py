@@ -34,7 +34,7 @@ STALE = (
 def checkout(tmp_path):
     for directory in ("glassraft", "examples"):
         shutil.copytree(ROOT / directory, tmp_path / directory)
-    for script in ("node.py", "cluster.py", "jobs.py", "pyproject.toml"):
+    for script in ("node.py", "cluster.py", "jobs.py", "visualizer.py", "pyproject.toml"):
         shutil.copy(ROOT / script, tmp_path)
     return tmp_path
 
@@ -187,3 +187,13 @@ def test_readers_test_passes_without_pytest_plugins(checkout, monkeypatch):
     result = run_readers_test(checkout)
     assert result.returncode == 0, result.stdout + result.stderr
     assert "1 passed" in result.stdout
+
+
+@pytest.mark.thorough
+def test_broken_rule_is_found_and_the_window_shows_two_leaders(checkout):
+    apply_exercise(checkout, "6")
+    [(search, output)] = find_transcripts("6")
+    assert "\n".join(output) in run(checkout, search).stdout
+    watch = re.search(r"Watch it with `(.*?)`", EXERCISES["6"])[1]
+    assert run(checkout, f"{watch} --svg run.svg").returncode == 0
+    assert "violates Election Safety" in (checkout / "run.svg").read_text("utf-8")
