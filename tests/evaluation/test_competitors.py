@@ -107,14 +107,6 @@ def test_leader_is_found_before_the_load_and_survives_only_the_control(is_contro
     assert competitor.dead == killed
 
 
-@pytest.mark.usefixtures("short_trials")
-def test_library_that_fails_over_by_itself_gets_one_client(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(InMemoryCompetitor, "has_client_failover", True)
-    with InMemoryCompetitor() as competitor:
-        measurements._measure_failover_downtime(competitor, is_control=True)
-    assert set(competitor.contacted_nodes) == {0}  # A second client would start at node 1.
-
-
 def test_client_switches_to_the_next_node_after_a_failure() -> None:
     with InMemoryCompetitor() as competitor:
         competitor.dead.add(0)

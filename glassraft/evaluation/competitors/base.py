@@ -97,8 +97,6 @@ class ReplicatedCompetitor(Competitor):
     """A competitor that replicates its data across several nodes, one of which is the leader."""
 
     node_count: ClassVar = 3
-    has_client_failover: ClassVar[bool] = False
-    """Whether a client finds a killed leader's successor by itself, without waiting for a timeout."""
 
     @abstractmethod
     def prepare_leader_kill(self) -> Callable[[], None]:

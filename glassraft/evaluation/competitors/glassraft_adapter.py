@@ -99,10 +99,8 @@ class Glassraft(ReplicatedCompetitor):
     name: ClassVar = "Glassraft"
     settings: ClassVar = (
         "3 nodes, each syncs before it responds; default settings (election timeout 600 to 1,200 ms, which followers "
-        "skip if they detect that the leader's process has exited); the failover trial has one client, which "
-        "retries by itself"
+        "skip if they detect that the leader's process has exited)"
     )
-    has_client_failover: ClassVar = True
 
     def start(self, stack: ExitStack) -> None:
         self._cluster = stack.enter_context(LocalCluster(self.node_count))

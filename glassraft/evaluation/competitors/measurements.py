@@ -195,10 +195,7 @@ def _send_probes(competitor: ReplicatedCompetitor) -> Iterator[list[_Probe]]:
 
     A submission does not wait for earlier ones. A request that is lost with the leader blocks its client until a
     timeout, so a single client would round the failover time up to a multiple of that timeout.
-
-    A library that fails over by itself gets only one client, because the retries of many would slow the election.
     """
-    client_count = 1 if competitor.has_client_failover else PROBE_CLIENTS
     probes: list[_Probe] = []
     free_clients: queue.SimpleQueue[_FailoverClient] = queue.SimpleQueue()
     pacing = threading.Lock()
@@ -215,12 +212,12 @@ def _send_probes(competitor: ReplicatedCompetitor) -> Iterator[list[_Probe]]:
         free_clients.put(client)
 
     with contextlib.ExitStack() as stack:
-        for number in range(client_count):
+        for number in range(PROBE_CLIENTS):
             client = _FailoverClient(competitor, number % competitor.node_count)
             stack.callback(client.close)
             client.submit()  # Connect before the trial.
             free_clients.put(client)
-        stack.enter_context(background_clients(client_count, send_probe))
+        stack.enter_context(background_clients(PROBE_CLIENTS, send_probe))
         stack.callback(has_ended.set)
         yield probes
 
