@@ -84,7 +84,9 @@ def test_claimed_shortest_length_matches_model_checker(name: str) -> None:
             f"Shortest: {len(result.counterexample)} moves, "
         )
         script = counterexample_to_script(name, result.plan.bounds, result.counterexample)
-        assert result.violation in violated_properties(run_script_line_by_line(script))
+        # The simulator has a property of its own for the deletion of an applied entry.
+        expected = MUTANTS[name].violated_property if name == "every-append-truncates" else result.violation
+        assert expected in violated_properties(run_script_line_by_line(script))
 
 
 def test_shortest_option_prints_counterexample_or_reports_rule_unreachable(capsys: pytest.CaptureFixture[str]) -> None:
