@@ -151,7 +151,7 @@ def test_text_lies_over_its_tab_until_another_is_selected_and_moves_aside_on_a_p
     assert page.window.panels.boxes["tabs"].contains(x1, y1)
     assert "Back" not in page.drawn_texts("tabs")
     page.window.cycle_tab(1)
-    page.send("tick")
+    page.run_frames(until=lambda: page.window.view.shows_details)
     assert page.last("lesson_place")["is_covered"]
     page.resize(PHONE)
     assert page.last("lesson_place") == {"kind": "lesson_place", "box": None, "is_covered": False}

@@ -1,26 +1,33 @@
 """Tests that every executor accepts and rejects the same follow-up jobs, and of outcomes that cannot be decoded."""
 
+import importlib
 import multiprocessing
+import sys
 from collections.abc import Iterable, Iterator, Sequence
 from concurrent.futures import Executor, Future, ProcessPoolExecutor
 from contextlib import closing
+from types import ModuleType
 from typing import Any
 
 import pytest
-
-pytest.importorskip("pydantic")
 
 from glassraft.client.worker_admin_api import encode_job_success_report
 from glassraft.worker import Worker
 from glassraft.worker.core import claims
 from tests.support.in_memory_queue import InMemoryQueue
+from tests.support.missing_packages import require_packages
 from tests.support.workers import running_workers, tasks_in_modules
-from tests.worker import follow_up_tasks
-from tests.worker.follow_up_tasks import INVALID, VALID
 
 pytestmark = pytest.mark.thorough
 
-TASKS = tasks_in_modules(follow_up_tasks)
+
+@pytest.fixture
+def module(tasks_as_before: None) -> Iterator[ModuleType]:
+    """Import the tasks for one test only, because a registered typed task changes the requests of every client."""
+    require_packages("pydantic")
+    imported = importlib.import_module("tests.worker.follow_up_tasks")
+    yield imported
+    del sys.modules[imported.__name__]
 
 
 class ReroutingQueue(InMemoryQueue):
@@ -58,22 +65,26 @@ def process_executor(request: pytest.FixtureRequest) -> Iterator[str | Executor]
         yield {"processes": "processes", "pool": pool, "third-party pool": ThirdPartyPool(pool)}[request.param]
 
 
-def run_cases(task: str, executor: str | Executor) -> dict[str, Any]:
+def run_cases(module: ModuleType, task: str, executor: str | Executor) -> dict[str, Any]:
     """Return the follow-up job of each valid case in wire format, and the error of each invalid one."""
     seen = {}
-    with closing(ReroutingQueue()) as queue, running_workers(Worker(queue, TASKS, slots=1, executor=executor)):
-        for case in VALID | INVALID:
+    tasks = tasks_in_modules(module)
+    with closing(ReroutingQueue()) as queue, running_workers(Worker(queue, tasks, slots=1, executor=executor)):
+        for case in module.VALID | module.INVALID:
             job = queue.submit(task, case, backoff={"base_ms": 0})
             info = queue.wait_until_finished(job)
-            assert (info["state"], info["attempt"]) == ("succeeded" if case in VALID else "dead", 1), info.get("error")
-            seen[case] = queue.follow_ups[job] if case in VALID else info["error"]
+            state = "succeeded" if case in module.VALID else "dead"
+            assert (info["state"], info["attempt"]) == (state, 1), info.get("error")
+            seen[case] = queue.follow_ups[job] if case in module.VALID else info["error"]
     return seen
 
 
 @pytest.mark.parametrize("task", ["submits_follow_up", "submits_follow_up_async"])
-def test_follow_up_jobs_from_process_equal_those_from_thread(task: str, process_executor: str | Executor) -> None:
-    seen = run_cases(task, process_executor)
-    assert seen == run_cases(task, "threads")
+def test_follow_up_jobs_from_process_equal_those_from_thread(
+    module: ModuleType, task: str, process_executor: str | Executor
+) -> None:
+    seen = run_cases(module, task, process_executor)
+    assert seen == run_cases(module, task, "threads")
     assert seen["defaults"]["on_dead"] == {"task": "plain_step", "priority": 5}
     assert seen["factor"]["backoff"] == {"factor": 2_000}
     assert "timeout_ms" not in seen["no timeout"]
@@ -84,8 +95,11 @@ def test_follow_up_jobs_from_process_equal_those_from_thread(task: str, process_
 
 
 @pytest.mark.parametrize("suffix", ["", "_async"])
-def test_undecodable_message_counts_as_crash_and_frees_slot(suffix: str, caplog: pytest.LogCaptureFixture) -> None:
-    with closing(ReroutingQueue()) as queue, running_workers(Worker(queue, TASKS, slots=1, executor="processes")):
+def test_undecodable_message_counts_as_crash_and_frees_slot(
+    module: ModuleType, suffix: str, caplog: pytest.LogCaptureFixture
+) -> None:
+    tasks = tasks_in_modules(module)
+    with closing(ReroutingQueue()) as queue, running_workers(Worker(queue, tasks, slots=1, executor="processes")):
         info = queue.wait_until_finished(queue.submit(f"ends_unloadably{suffix}", max_attempts=1))
         assert info["error"].startswith("the job's process died")
         assert queue.wait_until_finished(queue.submit(f"submits_follow_up{suffix}", "factor"))["state"] == "succeeded"
