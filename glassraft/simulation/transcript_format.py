@@ -111,7 +111,10 @@ def format_entry(entry: Entry) -> str:
 
 def format_command(command: str) -> str:
     """Summarise a queue command: the task names of a Submit, otherwise the operation and its worker, if any."""
-    op, arguments = commands.parse_operation_name(command), json.loads(command).get("a", {})
+    op = commands.parse_operation_name(command)
+    if not op:  # The model checker has no queue, so its commands are plain labels.
+        return command
+    arguments = json.loads(command).get("a", {})
     if op == "Submit":
         return "+".join(job["task"] for job in arguments["jobs"])
     return f"{op} {arguments['worker']}" if "worker" in arguments else op

@@ -15,15 +15,17 @@ from glassraft.simulation.scenario.network import InFlightMessage
 
 
 def replay_script(script: str, record_dir: Path | None = None, last_remark: str = "") -> bool:
-    """Run a script, and return whether it violates a property or makes a node raise an exception."""
+    """Run a script, and return whether it violates a property or makes a running node raise an exception."""
+    has_started = False
     with closing(_create_scenario(record_dir)) as scenario:
         try:
             for line in script.splitlines():
                 scenario.run(line)
+                has_started = True  # The first line creates the cluster.
         except ScenarioError:
             return False
         except Exception:  # Edited source can raise anything.
-            return True
+            return has_started
         finally:
             scenario.run(f"# {last_remark}")
         return any(line.startswith(VIOLATION_PREFIX) for line in scenario.lines)
