@@ -257,7 +257,7 @@ class ClusterModel(Tracker):
         return self.process_state(id)
 
     def process_state(self, id: int) -> str:
-        """Return the state of a node's process, even if it is no member: "running", or a key of `NODE_STATE_LABELS`."""
+        """Return a node's process state, regardless of membership: "running", or a key of `NODE_STATE_LABELS`."""
         node, status = self.node(id), self.statuses.get(id)
         connection = status.state if status else "running"
         if self.has_failed_to_start(id):
