@@ -19,6 +19,25 @@ from tests.support import missing_packages
 from tests.support.live_cluster import Cluster, PortAllocator, write_config
 from tests.support.requirements import import_tkinter_or_skip
 
+# pytest shows the values of a failed assertion in a support module only if the module is registered.
+pytest.register_assert_rewrite(
+    "tests.cluster.damaged_files",
+    "tests.cluster.moved_nodes",
+    "tests.gui.recorded_runs",
+    "tests.gui.sample_logs",
+    "tests.jobqueue.machine.bulk_driver",
+    "tests.jobqueue.machine.wait_explanations",
+    "tests.lab.class_files",
+    "tests.lab.grading",
+    "tests.narration.logging_node",
+    "tests.raft.sample_snapshots",
+    "tests.released.mixed_cluster",
+    "tests.released.stored_state",
+    "tests.replica.long_polls",
+    "tests.replica.replicating_leader",
+    "tests.web.visitor",
+)
+
 LEAK_GRACE_S = 5.0
 """Seconds that threads and child processes have to exit after a test."""
 

@@ -18,7 +18,7 @@ from glassraft.raft.ready import HardState
 from glassraft.storage import node_files, raft_store, repair
 from glassraft.storage.address_overrides import AddressOverrides, save_address_overrides
 from tests.cli.conftest import CommandResult
-from tests.released.test_stored_files import extract
+from tests.released.archives import extract
 from tests.storage.samples import identity_with, submit_entry
 from tests.support.live_cluster import write_config
 

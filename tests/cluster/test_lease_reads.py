@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from tests.cluster.test_stock_client import StdlibClient
+from tests.cluster.stdlib_client import StdlibClient
 from tests.conftest import MakeCluster
 
 

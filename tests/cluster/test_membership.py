@@ -16,11 +16,11 @@ from glassraft.rpc.xmlrpc_faults import Fault
 from glassraft.supervisor import LeaderWatch, VoterPollResult, leader_discovery
 from glassraft.supervisor.admin_client import add_server, remove_server, transfer_leadership
 from tests.cluster.conftest import MakeConfig, RunCluster
+from tests.cluster.membership_changes import CHANGE_TIMEOUT_S, add_nodes, members
 from tests.conftest import MakeCluster
 from tests.node.node_process import NodeProcess
 from tests.support.live_cluster import Cluster, PortAllocator, eventually
 
-CHANGE_TIMEOUT_S = 60.0
 PROGRESS_JOB_COUNT = 100
 
 
@@ -59,12 +59,6 @@ class LoadGenerator:
                 thread.join(60)
 
 
-def members(cluster: Cluster) -> tuple[list[int], list[int]]:
-    """Return the voters and the learners according to the leader."""
-    state = cluster.state(cluster.leader().id)
-    return state["members"], state["learners"]
-
-
 def all_job_ids(cluster: Cluster) -> list[str]:
     """Return the IDs of all jobs, read from the leader."""
     found: list[str] = []
@@ -84,15 +78,6 @@ def stop_removed_node(cluster: Cluster, id: int) -> None:
     addresses = cluster.config.addresses()
     del addresses[id]
     cluster.config = cluster.config.with_members(addresses)
-
-
-def add_nodes(cluster: Cluster, ports: PortAllocator, *ids: int) -> None:
-    """Start new nodes and wait until they are voters."""
-    for id in ids:
-        (port,) = ports.take(1)
-        cluster.supervisor.join(NodeAddress(id, "127.0.0.1", port), cluster.leader().id)
-        cluster.config = cluster.supervisor.config
-        eventually(lambda id=id: id in members(cluster)[0], timeout_s=CHANGE_TIMEOUT_S)  # type: ignore[misc]
 
 
 @pytest.mark.thorough

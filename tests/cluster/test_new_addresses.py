@@ -11,11 +11,11 @@ from glassraft.events.reader import read_node
 from glassraft.rpc.leader_client import LeaderClient
 from glassraft.supervisor.admin_client import remove_server, transfer_leadership
 from tests.cluster.conftest import MakeConfig, RunCluster
-from tests.cluster.test_membership import CHANGE_TIMEOUT_S, add_nodes
-from tests.cluster.test_snapshots import SHORT_LOG_LIMITS
+from tests.cluster.log_limits import SHORT_LOG_LIMITS
+from tests.cluster.membership_changes import CHANGE_TIMEOUT_S, add_nodes
+from tests.cluster.moved_nodes import start_moved_node
 from tests.conftest import MakeCluster
 from tests.node.conftest import RunNode
-from tests.node.node_process import NodeProcess
 from tests.support.live_cluster import PortAllocator, eventually, write_config
 
 pytestmark = pytest.mark.thorough
@@ -24,13 +24,6 @@ pytestmark = pytest.mark.thorough
 def list_job_ids(config: Config) -> set[str]:
     with JobQueue(config.path) as queue:
         return {job["id"] for job in queue.list(limit=1_000)["jobs"]}
-
-
-def start_moved_node(run_node: RunNode, config: Config, id: int) -> NodeProcess:
-    node = run_node(config, "--new-addresses", id=id)
-    assert node.process.stdout is not None
-    assert "later starts do not need --new-addresses" in node.process.stdout.readline()
-    return node.wait_until_serving()
 
 
 def as_text(config: Config) -> dict[str, str]:

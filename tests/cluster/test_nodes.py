@@ -1,52 +1,13 @@
 """Tests that real node processes lose no acknowledged job when they are killed, paused and restarted."""
 
-import json
-import secrets
 import sys
 
 import pytest
 
-from glassraft.errors import GlassraftError
-from glassraft.rpc.client import Connection
 from glassraft.rpc.xmlrpc_faults import Fault
+from tests.cluster.submitter import JOB, Submitter, job_ids
 from tests.conftest import MakeCluster
-from tests.support.live_cluster import Cluster, eventually
-
-JOB = '{"task": "primes", "args": [1, 100]}'
-
-
-class Submitter:
-    """A client that submits jobs one at a time in one session, retrying each until it is acknowledged."""
-
-    def __init__(self, cluster: Cluster) -> None:
-        self.cluster = cluster
-        self.session = secrets.token_hex(16)
-        self.number = 0
-
-    def submit(self) -> str:
-        """Submit a job and return its ID."""
-        self.number += 1
-        return eventually(self._try_all, timeout_s=20)
-
-    def _try_all(self) -> str:
-        for node_id in self.cluster.supervisor.alive():
-            try:
-                with self.cluster.connection(node_id) as connection:
-                    return self._try(connection)
-            except GlassraftError:
-                continue
-        return ""
-
-    def _try(self, connection: Connection) -> str:
-        response = connection.call("Submit", self.session, self.number, self.number, JOB, timeout_s=8)
-        return str(response["job"])
-
-
-def job_ids(cluster: Cluster) -> set[str]:
-    """Return the IDs of up to 500 jobs, read from the leader."""
-    with cluster.connection(cluster.leader().id) as connection:
-        page = connection.call("List", '{"limit": 500}', False, timeout_s=8)
-    return {job["id"] for job in json.loads(page["jobs"])}
+from tests.support.live_cluster import eventually
 
 
 def test_new_leader_has_all_jobs_after_leader_is_killed(make_cluster: MakeCluster) -> None:

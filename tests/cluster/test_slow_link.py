@@ -9,7 +9,7 @@ import pytest
 from glassraft import JobQueue
 from glassraft.events.reader import read_node
 from glassraft.supervisor.leader_discovery import wait_for_leader
-from tests.cluster.test_new_addresses import start_moved_node
+from tests.cluster.moved_nodes import start_moved_node
 from tests.support.live_cluster import ELECTION_WAIT_S, eventually, write_config
 
 pytestmark = pytest.mark.thorough

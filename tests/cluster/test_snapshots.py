@@ -5,11 +5,10 @@ import threading
 import pytest
 
 from glassraft.events.reader import read_node
-from tests.cluster.test_nodes import Submitter, job_ids
+from tests.cluster.log_limits import SHORT_LOG_LIMITS
+from tests.cluster.submitter import Submitter, job_ids
 from tests.conftest import MakeCluster
 from tests.support.live_cluster import Cluster, eventually
-
-SHORT_LOG_LIMITS = {"kept_log_entries": 40, "kept_for_snapshot_entries": 400}
 
 
 def queue_file_names(cluster: Cluster, node_id: int) -> set[str]:

@@ -11,7 +11,7 @@ from glassraft.auth.credentials import load_user_credentials
 from glassraft.cli.commands.doctor import check_nodes
 from glassraft.storage.node_files import list_queue_files
 from glassraft.storage.repair import list_damaged_copies
-from tests.cluster.test_repair import (
+from tests.cluster.damaged_files import (
     PAYLOAD,
     SHORT_LOG,
     find_queue_file,

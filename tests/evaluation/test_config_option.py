@@ -13,7 +13,7 @@ from glassraft.evaluation.harness import plots
 from glassraft.evaluation.harness.cluster_settings import ClusterSettings
 from glassraft.evaluation.harness.load_test_results import LoadRunSpec
 from glassraft.supervisor.local_cluster import LocalCluster
-from tests.evaluation.test_load_test_results import make_result
+from tests.evaluation.sample_results import make_result
 
 SECTIONS = {"timings": {"heartbeat_ms": 50, "election_timeout_ms": [700, 900]}, "raft": {"quick_elections": False}}
 SETTINGS = ClusterSettings(Timings(50, (700, 900)), RaftOptions(quick_elections=False))

@@ -7,7 +7,7 @@ import pytest
 from glassraft.evaluation.benchmarks import kill_loop, outage
 from glassraft.evaluation.report import failure_sections
 from glassraft.evaluation.report.section_group_base import ReportSettings
-from tests.evaluation.test_report import BASELINE
+from tests.evaluation.sample_results import BASELINE
 
 
 @pytest.mark.thorough

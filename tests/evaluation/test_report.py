@@ -9,15 +9,13 @@ import pytest
 from glassraft.errors import GlassraftError
 from glassraft.evaluation.__main__ import main
 from glassraft.evaluation.benchmarks import load_and_payload, machine_baseline
-from glassraft.evaluation.benchmarks.machine_baseline import HostBaseline
 from glassraft.evaluation.harness import plots, report_document
-from glassraft.evaluation.harness.event_metrics import percentiles
 from glassraft.evaluation.harness.load_test_results import LoadRunSpec
 from glassraft.evaluation.harness.report_document import ReportSection
 from glassraft.evaluation.report import cli, comparison_sections
 from glassraft.evaluation.report.section_group_base import BenchmarkSectionGroup
 from glassraft.util.progress_bar import ProgressCallback
-from tests.evaluation.test_load_test_results import RESULTS
+from tests.evaluation.sample_results import BASELINE, RESULTS
 
 EXTRA_RUNS = [
     LoadRunSpec("nodes", 6, 64, nodes=1),
@@ -25,7 +23,6 @@ EXTRA_RUNS = [
     LoadRunSpec("loss", 20, 64, loss_percent=20),
     LoadRunSpec("delay", 6, 64, delay_ms=20),
 ]
-BASELINE = HostBaseline(percentiles([0.2]), percentiles([0.4]), percentiles([0.1]))
 
 
 def test_report_includes_every_run_and_escapes_html(tmp_path: Path) -> None:

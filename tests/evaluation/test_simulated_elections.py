@@ -8,7 +8,7 @@ import pytest
 from glassraft.evaluation.__main__ import main
 from glassraft.evaluation.benchmarks import simulated_elections
 from glassraft.evaluation.benchmarks.simulated_elections import TimeoutRange
-from tests.util.test_console import run_with_broken_stdout
+from tests.util.console_programs import run_with_broken_stdout
 
 
 def median_downtime_s(timeouts: TimeoutRange, trials: int = 41) -> float:

@@ -13,7 +13,7 @@ from glassraft.explain import (
     why_not_leader,
     why_read_waits,
 )
-from tests.explain.test_commit import condition_rows
+from tests.explain.lesson_cards import condition_rows
 
 
 @pytest.mark.parametrize(

@@ -2,27 +2,15 @@
 
 from collections.abc import Callable
 from copy import deepcopy
-from pathlib import Path
 
 import pytest
 
 from glassraft.events import ReplayedNode
-from glassraft.explain import Answer, ClusterState, assess_entry_loss, find_majority_overlap, why_not_committed
-from glassraft.simulation.scenario import parse_transcript, split_by_cluster
+from glassraft.explain import ClusterState, assess_entry_loss, find_majority_overlap, why_not_committed
 from tests.explain.harness import ScenarioHarness
+from tests.explain.lesson_cards import condition_rows, lesson_script
 
-LESSONS = Path(__file__).parents[2] / "lessons" / "classic"
 MakeHarness = Callable[[str], ScenarioHarness]
-
-
-def lesson_script(name: str, blocks: int | None = None) -> str:
-    """Return the commands in the first part of a lesson, limited to the first `blocks` blocks if given."""
-    text = (LESSONS / name).read_text(encoding="utf-8")
-    return "\n".join(line for block in parse_transcript(split_by_cluster(text)[0])[:blocks] for line in block.lines)
-
-
-def condition_rows(answer: Answer) -> list[tuple[str, bool | None, str]]:
-    return [(each.words, each.holds, each.values) for each in answer.conditions]
 
 
 def test_figure_8c_old_term_entry_on_majority_is_not_committed(make_cluster_from: MakeHarness) -> None:

@@ -15,7 +15,7 @@ from glassraft.explain import (
     why_voted,
 )
 from tests.explain.harness import ScenarioHarness
-from tests.explain.test_commit import condition_rows, lesson_script
+from tests.explain.lesson_cards import condition_rows, lesson_script
 
 MakeHarness = Callable[[str], ScenarioHarness]
 

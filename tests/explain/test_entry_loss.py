@@ -7,8 +7,8 @@ import pytest
 from glassraft.explain import EntryLossRisk, assess_entry_loss, build_commit_scenario, build_loss_scenario
 from glassraft.explain.cluster_state import has_entry
 from tests.explain.harness import ScenarioHarness
+from tests.explain.lesson_cards import lesson_script
 from tests.explain.random_states import check_seed
-from tests.explain.test_commit import lesson_script
 
 MakeHarness = Callable[[str], ScenarioHarness]
 

@@ -5,7 +5,7 @@ from collections.abc import Callable
 from glassraft.explain import get_peer_knowledge, why_read_waits
 from glassraft.playground.cluster_state_import import cluster_state_to_script
 from tests.explain.harness import ScenarioHarness
-from tests.explain.test_commit import condition_rows, lesson_script
+from tests.explain.lesson_cards import condition_rows, lesson_script
 
 MakeHarness = Callable[[str], ScenarioHarness]
 

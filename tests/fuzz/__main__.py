@@ -6,7 +6,7 @@ import time
 
 from tests.fuzz.mutations import mutate
 from tests.fuzz.parsers import PARSERS
-from tests.fuzz.test_parsers import find_problem
+from tests.fuzz.problems import find_problem
 
 
 def main() -> int:

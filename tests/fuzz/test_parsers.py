@@ -1,31 +1,16 @@
 """Tests that parsers handle mutated input quickly and raise only documented exceptions, with printable messages."""
 
 import random
-import time
 from contextlib import suppress
 
 import pytest
 
 from glassraft.rpc.xmlrpc_faults import Fault
-from glassraft.util import console
 from tests.fuzz.mutations import mutate
-from tests.fuzz.parsers import MAX_PARSE_S, PARSERS, Parser
+from tests.fuzz.parsers import PARSERS
+from tests.fuzz.problems import find_problem
 
 MUTATIONS_PER_PARSER = 1_500
-
-
-def find_problem(parser: Parser, data: bytes) -> str:
-    """Describe how the parser mishandled `data`, or return an empty string if it behaved correctly."""
-    started = time.thread_time()
-    try:
-        parser.run(data)
-    except parser.expected_errors as error:
-        if not console.escape_to_single_line(str(error)).isprintable():
-            return f"its refusal cannot be printed: {error!r}"
-    except Exception as error:
-        return f"{type(error).__name__}: {error}"
-    elapsed = time.thread_time() - started
-    return f"took {elapsed:.1f} s" if elapsed > MAX_PARSE_S else ""
 
 
 @pytest.mark.parametrize("name", PARSERS)

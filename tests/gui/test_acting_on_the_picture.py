@@ -5,7 +5,7 @@ import pytest
 from glassraft.gui.state.playback import PLAYBACK_SPEEDS
 from glassraft.gui.state.submissions import Submission
 from glassraft.gui.state.view_state import SKIP_BANNER_DURATION_S
-from tests.gui.drawn_state import shapes_by_key
+from tests.gui.drawn_cluster import draw_cluster, read_banner
 from tests.gui.simulated_viewing import (
     JOB_DURATION_S,
     SLOW_RECORDING,
@@ -16,15 +16,6 @@ from tests.gui.simulated_viewing import (
 
 FRAME_S = 0.05
 COMMIT_REPORT = "The picture was behind: entry 2 (submit) was already committed by a majority."
-
-
-def draw_cluster(viewing):
-    box = viewing.panel_boxes()["cluster"]
-    return shapes_by_key(viewing.draw("cluster", box, lambda text, font: 6.0 * len(text)).shapes)
-
-
-def read_banner(viewing):
-    return " ".join(shape.text for key, shape in draw_cluster(viewing).items() if key.startswith("banner "))
 
 
 def wait_until(viewing, condition):

@@ -2,27 +2,14 @@
 
 import itertools
 import time
-from collections.abc import Sequence
 
 import pytest
 
 from glassraft.gui.event_sources.base import JobQueueOverview, NodeConnectionStatus
 from glassraft.gui.state.cluster_model import DISPLAY_DELAY_S, INITIAL_EVENT_BUFFERING_S, ClusterModel
 from glassraft.gui.state.metrics import format_duration
+from tests.gui.cluster_models import build_model
 from tests.gui.event_streams import MEMBERS, EventScript, make_batch
-
-
-def build_model(script: EventScript, *statuses: NodeConnectionStatus, members: Sequence[int] = ()) -> ClusterModel:
-    """Return a model that has applied the script and the statuses. `members` overrides the configured members."""
-    model = ClusterModel(members or script.members)
-    end = script.start_time + script.elapsed_s
-    model.advance_to_wall_time(end - 10)
-    for node in script.members:
-        events = [event for event in script.events if event["node"] == node]
-        model.enqueue_event_source_items([make_batch(node, events, end, caught_up=False)])
-    model.enqueue_event_source_items(statuses)
-    model.advance_to_wall_time(end + 5, budget_s=10)
-    return model
 
 
 def test_events_are_applied_after_display_delay() -> None:

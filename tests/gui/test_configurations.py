@@ -1,8 +1,8 @@
 """Tests of what the window of a real cluster shows about its nodes' configurations."""
 
 from glassraft.gui.state.configurations import VotersInUse, describe_missing_vote, find_voters_to_show
+from tests.gui.cluster_models import build_model
 from tests.gui.event_streams import EventScript
-from tests.gui.test_cluster_model import build_model
 
 
 def elect_first_of_three() -> EventScript:

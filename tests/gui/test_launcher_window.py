@@ -11,7 +11,7 @@ from glassraft.gui.scene.cluster_diagram.cluster_panel import node_caption_text
 from glassraft.gui.scene.simple.simple_view import choose_statements
 from glassraft.gui.state.user_requests import RequestUnaccepted
 from glassraft.gui.windows.main import MainWindow
-from tests.gui.test_recorded_kills import load_run
+from tests.gui.recorded_runs import load_run
 from tests.support.live_cluster import eventually
 from tests.support.recording_surface import RecordingSurface
 

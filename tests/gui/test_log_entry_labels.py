@@ -4,39 +4,19 @@ from pathlib import Path
 
 import pytest
 
-from glassraft.events import ReplayedNode, decode_event
+from glassraft.events import ReplayedNode
 from glassraft.gui.drawing.theme import LIGHT_THEME
 from glassraft.gui.event_sources.base import EntrySummary, JobQueueOverview
 from glassraft.gui.export import svg
 from glassraft.gui.pages.glossary import GLOSSARY_PATH, read_glossary
 from glassraft.gui.scene import RenderContext, draw_panel
-from glassraft.gui.state.cluster_model import ClusterModel
 from glassraft.gui.state.view_state import ViewState
-from glassraft.jobqueue import ids
-from glassraft.jobqueue.machine.cluster_ids import derive_log_index_to_job_id_offset
 from glassraft.jobqueue.machine.state_machine import COMMAND_HANDLERS
 from glassraft.narration.node_and_job_wording import shorten_job_id
 from tests.gui.event_streams import EventScript
+from tests.gui.sample_logs import CLUSTER_ID, job_id, load, start_cluster
 
-CLUSTER_ID = "4-seed"
 SIMPLE_SIZE, DETAILED_SIZE, PHONE_SIZE = (620, 420), (615, 235), (374, 225)
-
-
-def job_id(index, position=0):
-    return ids.format_job_id(ids.make_job_id(index + derive_log_index_to_job_id_offset(CLUSTER_ID), position))
-
-
-def start_cluster(*operations):
-    """Return the events of five nodes whose leader, n1, has appended a no-op entry and then the operations."""
-    script = EventScript()
-    script.start(*script.members)
-    for event in script.events:
-        if event["event"] == "state":
-            event["cluster_id"] = CLUSTER_ID
-    script.elect(1, 2, 3)
-    for operation in operations:
-        script.append(1, 1, operation)
-    return script
 
 
 def run_one_job(ticks=0):
@@ -46,12 +26,6 @@ def run_one_job(ticks=0):
     script.apply(1, 1, index + 1, (job_id(index), "", "ready"), (job_id(index), "ready", "running"), causes=causes)
     script.apply(1, index + 2, index + 2, (job_id(index), "running", "succeeded"))
     return script
-
-
-def load(script):
-    model = ClusterModel(script.members)
-    assert model.load_recorded_events(map(decode_event, script.events), budget_s=float("inf"))
-    return model
 
 
 def draw(model, size=SIMPLE_SIZE, **view):

@@ -12,9 +12,17 @@ from glassraft.gui.state.event_ranking import rank_events, shorten
 from glassraft.gui.state.submission_steps import FINISHED_STEPS_DISPLAY_S
 from glassraft.narration.history_position import HistoryPosition
 from glassraft.site.app.summary_text import describe_summary
+from tests.gui.scripted_runs import (
+    CHECK_QUORUM,
+    DENIED,
+    FINISHED_JOB,
+    FIVE_NODES,
+    LOST_AND_RETRIED,
+    ONE_CUT_LINK,
+    read_after,
+    show,
+)
 from tests.gui.simulated_viewing import watch_leader_kill
-from tests.gui.test_submission_steps import FINISHED_JOB, FIVE_NODES, LOST_AND_RETRIED, show
-from tests.gui.test_what_if import CHECK_QUORUM, DENIED, ONE_CUT_LINK, read_after
 from tests.gui.text_fit import find_text_problems
 
 EXPIRY = "take w n1; wait 3; heartbeat n1"

@@ -5,18 +5,10 @@ from collections import Counter
 
 import pytest
 
-from glassraft.gui.event_sources.base import RecordedEventSource
-from glassraft.gui.state.cluster_model import ClusterModel
 from glassraft.simulation.scenario import Scenario, run_transcript
 from glassraft.simulation.single_run import simulate
+from tests.gui.recorded_runs import load_run
 from tests.support.sampling import mostly_thorough
-
-
-def load_run(directory):
-    source = RecordedEventSource(directory)
-    model = ClusterModel(source.ids)
-    assert model.load_recorded_events(source.events(), budget_s=float("inf"))
-    return model
 
 
 @pytest.mark.parametrize("seed", mostly_thorough([1, 2, 3, 99], 3))

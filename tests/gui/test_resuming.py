@@ -3,8 +3,8 @@
 import pytest
 
 from glassraft.gui.state import playback as playback_module
+from tests.gui.drawn_cluster import read_banner
 from tests.gui.simulated_viewing import SLOW_RECORDING, SimulatedViewing, watch_leader_kill, watch_submission
-from tests.gui.test_acting_on_the_picture import read_banner
 
 FRAME_S = 0.05
 

@@ -10,9 +10,8 @@ from glassraft.gui.scene.log_grid.visible_logs import GAP_WIDTH
 from glassraft.gui.scene.simple import simple_view
 from glassraft.gui.state.view_state import ViewState
 from tests.gui.event_streams import MEMBERS, EventScript
+from tests.gui.sample_logs import CLUSTER_ID, RunningJob, job_id, load
 from tests.gui.simulated_viewing import SLOW_RECORDING, watch_submission
-from tests.gui.test_log_columns import RunningJob
-from tests.gui.test_log_entry_labels import CLUSTER_ID, job_id, load
 from tests.gui.text_fit import find_text_problems, measure_widest_font
 
 LAPTOP, HALF_SCREEN = (1366, 728), (680, 690)

@@ -1,50 +1,28 @@
 """Tests of the list of a submission's steps, for each fate of its entry, and of the order of the hints."""
 
-from contextlib import closing
 from dataclasses import replace
 
 import pytest
 
 from glassraft.events import ReplayedNode, decode_event
 from glassraft.gui.drawing.shapes import ZOrder
-from glassraft.gui.drawing.theme import LIGHT_THEME
 from glassraft.gui.event_sources.base import NodeConnectionStatus
 from glassraft.gui.scene.cluster_diagram import cluster_panel
-from glassraft.gui.scene.render_context import RenderContext, WindowCapabilities
+from glassraft.gui.scene.render_context import WindowCapabilities
 from glassraft.gui.scene.simple import queue_panel, simple_view
 from glassraft.gui.scene.simple.hints import LINK_FAULT_WATCH_S, Action
 from glassraft.gui.state.cluster_model import ClusterModel
-from glassraft.gui.state.playground_state import PlaygroundDisplayState
 from glassraft.gui.state.submission_steps import RETRY_EXPECTED_S, find_followed_submission
 from glassraft.gui.state.submissions import Submission
 from glassraft.gui.state.summary import RecentEvent
-from glassraft.gui.state.view_state import ViewState
 from glassraft.narration.node_records import NodeStarted, StartFailed
-from glassraft.playground.playground import Playground
 from glassraft.replica.replica import COMMIT_OR_READ_TIMEOUT_S
 from tests.gui.event_streams import EventScript
+from tests.gui.scripted_runs import ALL_FEATURES, FINISHED_JOB, FIVE_NODES, KILL_AT_ONE_COPY, LOST_AND_RETRIED, show
 from tests.gui.simulated_viewing import SLOW_RECORDING, watch_submission
 from tests.gui.text_fit import find_text_problems, measure_widest_font
 
-ALL_FEATURES = WindowCapabilities(can_submit=True, can_fault_links=True, suggests_opening_log=True)
-
-FIVE_NODES = "cluster 5 leader=n1"
-KILL_AT_ONE_COPY = "cut n1 | n2 n3 n4 n5; submit c n1 x; crash n1; heal"
 KILL_AT_TWO_COPIES = "cut n1 n2 | n3 n4 n5; submit c n1 x; crash n1; heal"
-LOST_AND_RETRIED = f"{FIVE_NODES}; {KILL_AT_ONE_COPY}; timeout n2; again c n2; heartbeat n2"
-FINISHED_JOB = "propose n1 x; take w n1; complete w n1; heartbeat n1"
-
-
-def show(script, *, is_button=True):
-    """Return what a live window draws from after a script. With `is_button`, all submissions are one slowed request."""
-    with closing(Playground.from_script(script.replace("; ", "\n"))) as playground:
-        model = PlaygroundDisplayState(playground).model
-    if is_button:
-        for submission in model.submissions.recent:
-            submission.request = "c"
-            submission.was_slowed = True
-    view = ViewState(shows_details=False)
-    return RenderContext(model, view, LIGHT_THEME, measure_widest_font, 580, 250, features=ALL_FEATURES)
 
 
 def list_steps(script, **options):

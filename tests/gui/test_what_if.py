@@ -6,19 +6,11 @@ from glassraft.gui.scene.simple.simple_view import choose_statements
 from glassraft.gui.state.job_summary import RECENT_CLAIM_S
 from glassraft.gui.state.summary import SIDE_EFFECT_DISPLAY_S
 from glassraft.gui.state.user_requests import RequestUnaccepted, begin_request
-from tests.gui.test_submission_steps import FINISHED_JOB, FIVE_NODES, show
+from tests.gui.scripted_runs import CHECK_QUORUM, DENIED, FINISHED_JOB, FIVE_NODES, ONE_CUT_LINK, read_after, show
 
-CHECK_QUORUM = f"{FIVE_NODES} check_quorum=on"
-DENIED = f"{FIVE_NODES}; cut n1 n2 n3 | n4 n5; submit c n1 x; crash n1; heal; timeout n4"
 DENIAL = "n2 and n3 denied n4 a vote, because n4's log was less up to date."
-ONE_CUT_LINK = f"{CHECK_QUORUM}; cut n1 -> n2; cut n2 -> n1; run 2"
 PAUSED = f"{FIVE_NODES}; pause n1; timeout n2"
 NO_QUORUM = f"{FIVE_NODES}; {FINISHED_JOB}; crash n1 n2 n3"
-
-
-def read_after(context, seconds):
-    context.model.now += seconds
-    return choose_statements(context)
 
 
 @pytest.mark.parametrize(

@@ -14,8 +14,8 @@ from glassraft.jobqueue.error_patterns import rule_sets
 from glassraft.jobqueue.error_patterns.matching import RuleSet, Substitution, to_pattern
 from glassraft.jobqueue.error_patterns.rule_sets import RULE_SETS, find_rules, remove_label
 from glassraft.jobqueue.machine.state_machine_versions import STATE_MACHINE_V6, STATE_MACHINE_V7
-from tests.jobqueue.machine.test_bulk_operations import finish_bulk, start_bulk
-from tests.jobqueue.queries.test_job_search import list_all
+from tests.jobqueue.machine.bulk_driver import finish_bulk, start_bulk
+from tests.jobqueue.queries.job_listing import list_all
 from tests.support.queue_driver import START_MS, QueueDriver
 
 NEWEST = RULE_SETS[-1]

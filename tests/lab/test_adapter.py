@@ -1,31 +1,18 @@
 """Any correct solution runs behind the adapter, and a mistake ends in a broken property or a `StudentError`."""
 
-from dataclasses import replace
 from random import Random
 
 import pytest
 
 from glassraft.jobqueue.commands.commands import encode_noop
-from glassraft.lab.adapter import server_class, without_extensions
+from glassraft.lab.adapter import server_class
 from glassraft.raft.inputs import Persisted, Propose, Read, TimerTick, TransferLeadership
 from glassraft.raft.messages import AppendEntries, AppendEntriesReply, Entry, LogPosition, RequestVoteReply
 from glassraft.raft.ready import HardState
-from glassraft.simulation.faults import kinds
-from glassraft.simulation.faults.fault_schedule import draw_fault_schedule
 from glassraft.simulation.scenario import Scenario
-from glassraft.simulation.single_run import draw_run_inputs, simulate
-from glassraft.simulation.world.swappable_node_classes import NodeComponents
+from tests.lab.fault_runs import find_failure
 from tests.lab.variants import load_variant
 
-FAULTS = (
-    kinds.CrashNode,
-    kinds.CrashWhileHandlingInput,
-    kinds.CrashNextElectedLeader,
-    kinds.CutPowerToMajority,
-    kinds.IsolateNode,
-    kinds.PartitionNetwork,
-    kinds.MakeNetworkUnreliable,
-)
 ELECTED = '            self.role = "leader"\n'
 RESEND = "if self.next_index[peer] != old_next_index and self.next_index[peer] <= self.last_log_index:"
 CORRECT_VARIANTS = {
@@ -44,13 +31,6 @@ CORRECT_VARIANTS = {
     ],
 }
 COMMAND = encode_noop(1)
-
-
-def find_failure(submission, seed, nodes=3):
-    drawn = draw_run_inputs(seed).settings
-    settings = replace(drawn, nodes=nodes, standby_hosts=0, raft=without_extensions(drawn.raft))
-    schedule = draw_fault_schedule(Random(seed), preferred=[kind.create_random for kind in FAULTS], exclusive=True)
-    return simulate(seed, settings, schedule=schedule, parts=NodeComponents(server=server_class(submission))).failure
 
 
 def step(server, event):

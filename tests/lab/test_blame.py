@@ -2,9 +2,8 @@
 
 import pytest
 
+from tests.lab.grading import failure_of, report_for
 from tests.lab.mistakes import BACK_UP, MISTAKES, method
-from tests.lab.test_grader import report_for
-from tests.lab.test_handler_checks import failure_of
 from tests.lab.variants import load_variant
 
 HINT = "self.first_index_of_term(prev)"

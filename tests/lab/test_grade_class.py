@@ -1,7 +1,5 @@
 """The `class` command grades every submission whatever the others do, and its result files are safe to open."""
 
-import csv
-import io
 import os
 import re
 import shlex
@@ -20,22 +18,12 @@ from glassraft.lab.class_grading.submissions import SubmittedFile, find_submissi
 from glassraft.lab.loading import SKELETON_PATH
 from glassraft.lab.verdict import CheckResult, Failure, Report, StageResult
 from tests.cluster.cluster_process import is_running
+from tests.lab.class_files import parse_csv, write_files
 from tests.lab.variants import REFERENCE
 from tests.support.live_cluster import eventually
 from tests.support.scripts import ROOT
 
 linux_only = pytest.mark.skipif(sys.platform != "linux", reason="needs Linux's limits and file names")
-
-
-def write_files(directory, contents):
-    for name, content in contents.items():
-        (directory / name).parent.mkdir(parents=True, exist_ok=True)
-        (directory / name).write_bytes(content if isinstance(content, bytes) else content.encode())
-
-
-def parse_csv(data):
-    assert data.startswith(b"\xef\xbb\xbf")
-    return list(csv.DictReader(io.StringIO(data.decode("utf-8-sig"), newline="")))
 
 
 @linux_only

@@ -14,6 +14,7 @@ from glassraft.lab.grader import grade, record
 from glassraft.lab.loading import load_source
 from glassraft.lab.runs.rules import Rule
 from glassraft.lab.verdict import ALL_STAGES, Progress, Report
+from tests.lab.grading import report_for
 from tests.lab.solution_styles import STYLES
 from tests.lab.variants import REFERENCE, SNAPSHOT_REFERENCE, load_class, load_variant
 
@@ -64,11 +65,6 @@ MISTAKES = [
     ("budget/backtracking", Rule.BACKTRACKING, ("self.first_index_of_term(prev)", "prev")),
     ("budget/entries-sent", Rule.ENTRY_BUDGET, ("first = self.next_index[peer]", "first = 1")),
 ]
-
-
-def report_for(submission, *args, **options):
-    *_, report = grade(submission, *args, **options)
-    return report
 
 
 @pytest.mark.thorough

@@ -10,15 +10,10 @@ from glassraft.lab.grader import record
 from glassraft.lab.handler_checks import CHECKS
 from glassraft.lab.loading import load_source
 from glassraft.lab.report_text import WIDTH
-from glassraft.lab.verdict import ALL_STAGES, Failure
+from glassraft.lab.verdict import ALL_STAGES
+from tests.lab.grading import failure_of
 from tests.lab.solution_styles import BASE, STYLES
 from tests.lab.variants import REFERENCE, load_variant
-
-
-def failure_of(check_id: str, *replacements: tuple[str, str]) -> Failure:
-    failure, _ = run_check(load_variant(*replacements), find_check(check_id))
-    assert failure is not None
-    return failure
 
 
 def test_ids_are_unique_and_stages_are_in_order() -> None:

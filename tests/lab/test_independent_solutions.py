@@ -6,8 +6,8 @@ import pytest
 
 from glassraft.lab.loading import load_file
 from glassraft.lab.verdict import ALL_STAGES, STAGES
-from tests.lab.test_adapter import find_failure
-from tests.lab.test_grader import report_for
+from tests.lab.fault_runs import find_failure
+from tests.lab.grading import report_for
 
 SOLUTIONS = sorted(Path(__file__).with_name("solutions").glob("*.py"))
 

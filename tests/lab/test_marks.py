@@ -31,8 +31,8 @@ from glassraft.lab.loading import SKELETON_PATH, SNAPSHOT_REFERENCE_PATH, load_s
 from glassraft.lab.process_grading import open_check_runner
 from glassraft.lab.runs.rules import Rule
 from glassraft.lab.verdict import ALL_STAGES, STAGES, Failure, Report
+from tests.lab.class_files import parse_csv, write_files
 from tests.lab.solution_styles import STYLES
-from tests.lab.test_grade_class import parse_csv, write_files
 from tests.lab.variants import REFERENCE, load_variant
 
 SKELETON = SKELETON_PATH.read_text("utf-8")

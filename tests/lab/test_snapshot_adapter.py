@@ -15,8 +15,8 @@ from glassraft.simulation.faults.fault_schedule import FaultSchedulePhase, draw_
 from glassraft.simulation.scenario import ScenarioError
 from glassraft.simulation.single_run import draw_run_inputs, simulate
 from glassraft.simulation.world.swappable_node_classes import NodeComponents
-from tests.lab.test_adapter import FAULTS
-from tests.lab.test_student_playground import model_of
+from tests.lab.fault_runs import FAULTS
+from tests.lab.playground_models import model_of
 from tests.lab.variants import load_variant
 
 INSTALL = "        self.log = Log(snapshot, self.log[index + 1 :] if is_prefix else [])\n"

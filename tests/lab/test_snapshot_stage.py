@@ -12,9 +12,9 @@ from glassraft.lab.runs.log_checks import LogChecks
 from glassraft.lab.runs.rules import Rule, Violation
 from glassraft.lab.snapshot_interface import EntryDiscarded
 from glassraft.lab.verdict import ALL_STAGES, STAGES
+from tests.lab.grading import report_for
 from tests.lab.snapshot_mistakes import IS_NEW, LATER_ENTRIES, SNAPSHOT_MISTAKES
 from tests.lab.solution_styles import DELETE_ON_REJECTION_AND_APPLY_LATE
-from tests.lab.test_grader import report_for
 from tests.lab.variants import REFERENCE, SNAPSHOT_REFERENCE
 
 WHOLE = [Entry(0, None), Entry(1, "a"), Entry(1, None), Entry(2, "c"), Entry(2, "d")]

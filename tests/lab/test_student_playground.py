@@ -6,10 +6,10 @@ import pytest
 
 from glassraft.events.types import validate_event
 from glassraft.gui.controllers.playground import PlaygroundControls
-from glassraft.gui.state.playground_state import PlaygroundDisplayState
 from glassraft.lab.commands.playground import create_playground
 from glassraft.lab.errors import StudentError
 from glassraft.simulation.scenario import ScenarioError
+from tests.lab.playground_models import model_of
 from tests.lab.variants import load_class, load_variant
 
 RAISES = "self.votes.add(peer)", "self.votes.append(peer)"
@@ -25,10 +25,6 @@ def start():
             return playground
 
         yield create
-
-
-def model_of(playground):
-    return PlaygroundDisplayState(playground).model
 
 
 def run(playground, *lines):

@@ -10,6 +10,7 @@ from glassraft.raft.inputs import ChangeMembership, Propose, Read, TransferLeade
 from glassraft.raft.messages import AppendEntries, AppendEntriesReply, LogPosition, Message, RequestVoteReply
 from glassraft.raft.server import Server
 from glassraft.raft.settings import DEFAULT_SETTINGS
+from tests.raft.sample_snapshots import DATA, chunk, snapshot_meta
 from tests.raft.single_server import (
     ServerHarness,
     ServerOutput,
@@ -20,7 +21,6 @@ from tests.raft.single_server import (
     make_leader,
     request_vote,
 )
-from tests.raft.test_7_snapshots import DATA, chunk, snapshot_meta
 
 
 def reject_next_heartbeat(node: ServerHarness, peer: int, conflict: tuple[int, int] = (1, 0)) -> ServerOutput:

@@ -2,8 +2,8 @@
 
 from glassraft.raft.inputs import Propose, RequestInTransit, RequestUndelivered, SnapshotMade
 from glassraft.raft.messages import AppendEntries, InstallSnapshot
+from tests.raft.sample_snapshots import chunk_reply, current_snapshot, leader_needing_snapshot
 from tests.raft.single_server import append_ok, make_leader
-from tests.raft.test_7_snapshots import chunk_reply, current_snapshot, leader_needing_snapshot
 
 
 def make_leader_with_batch_in_transit():

@@ -23,8 +23,8 @@ from glassraft.raft.messages import (
     TimeoutNow,
 )
 from glassraft.raft.server import Server
+from tests.raft.sample_snapshots import DATA, SMALL_LIMITS, chunk, chunk_reply, leader_with_entries, snapshot_meta
 from tests.raft.single_server import ServerHarness, ServerOutput, append_entries, append_ok, entries, request_vote
-from tests.raft.test_7_snapshots import DATA, SMALL_LIMITS, chunk, chunk_reply, leader_with_entries, snapshot_meta
 
 
 def damaged_follower() -> ServerHarness:

@@ -6,9 +6,7 @@ queues, the cluster and the schedules right before the stop. Its nodes serve at 
 
 import json
 import tarfile
-from collections.abc import Mapping
 from pathlib import Path
-from typing import Any
 
 import pytest
 
@@ -16,8 +14,9 @@ from glassraft import JobQueue
 from glassraft.config import load
 from glassraft.events.merge import read_all
 from glassraft.events.replay import Fold
-from tests.cluster.test_membership import add_nodes
+from tests.cluster.membership_changes import add_nodes
 from tests.conftest import MakeCluster
+from tests.released.stored_state import assert_all_there
 from tests.support.live_cluster import Cluster, PortAllocator, eventually, reserve_released_block
 
 pytestmark = pytest.mark.thorough
@@ -37,22 +36,6 @@ def stored(tmp_path: Path) -> Path:
 def its_ports():
     with reserve_released_block():
         yield
-
-
-def assert_all_there(queue: JobQueue, expected: Mapping[str, Any]) -> None:
-    """Each job as it was told of, and the settings; a schedule's next time may have come meanwhile."""
-    told = [queue.get(job["id"]) for job in expected["jobs"]]
-    assert [dict(job) for job in told] == expected["jobs"]
-    for name, settings in expected["queues"].items():
-        assert queue.get_queue(name)["settings"] == settings
-    assert settings_of(queue) | expected["cluster"] == settings_of(queue)
-    for schedule, found in zip(expected["schedules"], queue.schedules.list(), strict=True):
-        assert found | schedule | {"due_ms": found["due_ms"]} == found
-
-
-def settings_of(queue: JobQueue) -> dict[str, Any]:
-    settings: dict[str, Any] = queue.get_cluster()["settings"]
-    return settings
 
 
 @pytest.mark.usefixtures("its_ports")

@@ -10,7 +10,7 @@ from glassraft import JobQueue
 from glassraft.jobqueue.machine.state_machine_versions import STATE_MACHINE_V4
 from glassraft.rpc.leader_client import LeaderClient
 from glassraft.supervisor.admin_client import transfer_leadership
-from tests.released.test_upgrade import MixedCluster, release  # noqa: F401  # `release` is a fixture.
+from tests.released.mixed_cluster import MixedCluster
 from tests.support.live_cluster import PortAllocator, eventually, write_config
 
 JOBS = json.dumps([{"task": "t", "args": [{"z": 1, "a": 2}]}])
@@ -24,7 +24,7 @@ def upgrade(cluster: MixedCluster, id: int) -> None:
 
 @pytest.mark.thorough
 @pytest.mark.parametrize("commit", ["56c858f"])
-def test_retry_is_recognised_throughout_a_rolling_upgrade(release: Path, tmp_path: Path, ports: PortAllocator) -> None:  # noqa: F811
+def test_retry_is_recognised_throughout_a_rolling_upgrade(release: Path, tmp_path: Path, ports: PortAllocator) -> None:
     config = write_config(tmp_path / "cluster", ports.take(3))
     with closing(MixedCluster(config, release)) as cluster, JobQueue(config.path) as queue:
         cluster.start()

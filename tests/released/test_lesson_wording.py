@@ -14,7 +14,7 @@ from glassraft.learning.__main__ import run_remaining_lesson_steps
 from glassraft.learning.course import read_lesson_parts
 from glassraft.learning.playground_runner import PlaygroundLessonRunner
 from glassraft.simulation.scenario import TranscriptBlock, parse_transcript, run_transcript, to_current_wording
-from tests.released.test_stored_files import extract
+from tests.released.archives import extract
 
 pytestmark = pytest.mark.thorough
 

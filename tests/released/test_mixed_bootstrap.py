@@ -6,13 +6,13 @@ from pathlib import Path
 import pytest
 
 from glassraft import JobQueue
-from tests.released.test_upgrade import MixedCluster, release  # noqa: F401  # `release` is a fixture.
+from tests.released.mixed_cluster import MixedCluster
 from tests.support.live_cluster import PortAllocator, write_config
 
 
 @pytest.mark.thorough
 @pytest.mark.parametrize("commit", ["56c858f"])
-def test_nodes_of_two_releases_bootstrap_one_cluster(release: Path, tmp_path: Path, ports: PortAllocator) -> None:  # noqa: F811
+def test_nodes_of_two_releases_bootstrap_one_cluster(release: Path, tmp_path: Path, ports: PortAllocator) -> None:
     config = write_config(tmp_path / "cluster", ports.take(3))
     with closing(MixedCluster(config, release)) as cluster, JobQueue(config.path) as queue:
         cluster.upgrade_at_next_start(1)

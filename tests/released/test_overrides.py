@@ -18,7 +18,7 @@ from glassraft.simulation.mutants.base import MUTANT_REGISTRY
 from glassraft.simulation.mutants.raft import MUTANTS
 from glassraft.simulation.scenario import regenerate_transcript
 from tests.raft.single_server import ServerHarness, make_leader
-from tests.released.test_stored_files import extract
+from tests.released.archives import extract
 from tests.support.scripts import ROOT
 
 

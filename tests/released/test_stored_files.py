@@ -17,7 +17,6 @@ import re
 import shutil
 import subprocess
 import sys
-import tarfile
 import xml.etree.ElementTree as ElementTree
 from collections.abc import Iterator
 from contextlib import closing, contextmanager
@@ -42,12 +41,13 @@ from glassraft.learning.playground_runner import PlaygroundLessonRunner
 from glassraft.learning.progress import PROGRESS_FILE_NAME, LearnerProgress
 from glassraft.learning.translations import load_translators, preferred_translator
 from glassraft.simulation.scenario import regenerate_transcript, split_by_cluster
-from tests.cluster.test_membership import add_nodes
+from tests.cluster.membership_changes import add_nodes
 from tests.conftest import MakeCluster
-from tests.lab.test_adapter import find_failure
-from tests.lab.test_grader import report_for
-from tests.narration.test_node_log import Node, read_lines
-from tests.released.test_ef30842 import assert_all_there
+from tests.lab.fault_runs import find_failure
+from tests.lab.grading import report_for
+from tests.narration.logging_node import Node, read_lines
+from tests.released.archives import extract
+from tests.released.stored_state import assert_all_there
 from tests.support.examples import run_examples
 from tests.support.live_cluster import Cluster, PortAllocator, eventually, reserve_released_block
 from tests.support.sampling import mostly_thorough
@@ -62,12 +62,6 @@ SCRIPTS = ("06_an_old_entry_on_a_majority", "18_two_workers_one_job", "4_2_1_a_s
 
 STATE_LINE = re.compile(r"^n\d+ (?:\w+ +term=|holds ).*", re.MULTILINE)
 """Matches the output of the scenario commands `logs` and `jobs`."""
-
-
-def extract(archive: str, directory: Path) -> Path:
-    with tarfile.open(Path(__file__).with_name(archive)) as files:
-        files.extractall(directory, filter="data")
-    return directory / re.split(r"[_.]", archive)[0]
 
 
 @pytest.fixture(

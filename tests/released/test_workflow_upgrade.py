@@ -9,8 +9,8 @@ import pytest
 from glassraft import JobQueue
 from glassraft.config import load
 from glassraft.jobqueue.machine.state_machine_versions import LATEST_STATE_MACHINE_VERSION
-from tests.released.test_stored_files import extract
-from tests.released.test_upgrade import MixedCluster
+from tests.released.archives import extract
+from tests.released.mixed_cluster import MixedCluster
 from tests.support.live_cluster import Cluster, eventually, reserve_released_block, write_config
 from tests.support.requirements import open_commit_or_skip
 

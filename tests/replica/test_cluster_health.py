@@ -11,11 +11,7 @@ from glassraft.raft.messages import AppendEntriesReply
 from glassraft.replica import periodic_job_scheduler
 from glassraft.replica.peer_status import PeerStatus
 from tests.replica.fakes import ReplicaHarness
-from tests.replica.test_disk_space_monitor import make_leader, run_health_check, status_reply
-
-
-def active_warnings(harness: ReplicaHarness) -> dict[str, str]:
-    return {warning.subject: warning.message for warning in harness.replica.health.warnings}
+from tests.replica.health_checks import active_warnings, make_leader, run_health_check, status_reply
 
 
 def warning_events(harness: ReplicaHarness) -> list[tuple[str, bool]]:

@@ -14,9 +14,9 @@ from glassraft.replica.disk_damage import CommittedEntriesLost, LostAcknowledged
 from glassraft.replica.loop_inputs import MembershipChangeRequest, MessageArrived, RequestNotServed
 from glassraft.replica.peer_status import PeerStatus
 from glassraft.replica.state_divergence_check import StateMachineDiverged
-from tests.raft.test_7_snapshots import DATA, chunk, snapshot_meta
+from tests.raft.sample_snapshots import DATA, chunk, snapshot_meta
 from tests.replica.fakes import FakeCompletion, ReplicaHarness, noop_entry, success_reply
-from tests.replica.test_cluster_health import active_warnings
+from tests.replica.health_checks import active_warnings
 
 
 def arrival(harness: ReplicaHarness, message: Message, **metadata: Any) -> MessageArrived:

@@ -7,9 +7,10 @@ from glassraft.jobqueue.commands.cluster_settings import check_cluster_settings_
 from glassraft.jobqueue.machine.state_machine_versions import LATEST_STATE_MACHINE_VERSION
 from glassraft.raft.messages import AppendEntries, AppendEntriesReply, LogPosition, TimeoutNow
 from glassraft.replica.disk_space_monitor import MEASURE_INTERVAL_S, DiskSpace, DiskSpaceMonitor
-from glassraft.replica.loop_inputs import CommandApplied, CommandRequest, DeadlineReached, Input, RequestNotServed
+from glassraft.replica.loop_inputs import CommandApplied, CommandRequest, DeadlineReached, RequestNotServed
 from glassraft.replica.peer_status import STATUS_TTL_S, PeerStatus, PeerStatusTable
-from tests.replica.fakes import FakeCompletion, ReplicaHarness, noop_entry, success_reply
+from tests.replica.fakes import FakeCompletion, ReplicaHarness, noop_entry
+from tests.replica.health_checks import HEALTHY, make_leader, run_health_check, status_reply
 
 MIB = 1024**2
 GIB = 1024**3
@@ -112,35 +113,11 @@ def test_common_version_requires_recent_status_from_every_node() -> None:
 # In the Raft loop
 
 DISK_FULL = PeerStatus(1, "its disk is full")
-HEALTHY = PeerStatus(1)
 
 
 def fill_disk(harness: ReplicaHarness) -> None:
     """Make the node's disk appear nearly full."""
     harness.replica.disk_monitor = DiskSpaceMonitor(lambda: DiskSpace(0, 5, 100), min_free_bytes=10)
-
-
-def status_reply(harness: ReplicaHarness, node: int, status: PeerStatus) -> Input:
-    """Trigger a heartbeat, and return the reply in which `node` reports `status`."""
-    harness.clock.now = harness.server.heartbeat_due
-    harness.run_once(DeadlineReached())
-    [request] = harness.network.pop_sent(AppendEntries, node)
-    item = harness.incoming(success_reply(request))
-    return item._replace(metadata=item.metadata._replace(status=status))
-
-
-def run_health_check(harness: ReplicaHarness) -> None:
-    """Run acknowledged heartbeats until the leader has repeated its health check."""
-    for _ in range(25):
-        harness.clock.now = harness.server.heartbeat_due
-        harness.run_once(DeadlineReached())
-        harness.acknowledge()
-
-
-def make_leader() -> ReplicaHarness:
-    leader = ReplicaHarness()
-    leader.become_leader()
-    return leader
 
 
 def no_room_detail(completion: FakeCompletion) -> str:

@@ -25,9 +25,9 @@ from glassraft.rpc.server import RpcServer, ServerLimits
 from glassraft.rpc.sockets import SEND_BUFFER_BYTES, send_nonblocking
 from glassraft.rpc.xmlrpc_faults import DIFFERENT_CLUSTERS_ADVICE, Fault
 from glassraft.service.raft_rpcs import RaftRpcHandlers
-from tests.raft.test_7_snapshots import DATA, chunk, snapshot_meta
+from tests.raft.sample_snapshots import DATA, chunk, snapshot_meta
 from tests.replica.fakes import success_reply
-from tests.rpc.test_leader_client import SlowLinkCredentials, SlowSocket
+from tests.rpc.slow_sockets import SlowLinkCredentials, SlowSocket
 from tests.support.live_cluster import PortAllocator, eventually
 
 CLUSTER_ID = "c0ffee"

@@ -23,7 +23,7 @@ from glassraft.replica.periodic_job_scheduler import (
     time_zone,
 )
 from tests.replica.fakes import ReplicaHarness
-from tests.replica.test_worker_long_polls import logged_operations
+from tests.replica.long_polls import logged_operations
 from tests.support.queue_driver import QueueDriver, new_queue
 
 MINUTE_MS = 60_000

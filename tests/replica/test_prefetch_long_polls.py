@@ -6,7 +6,7 @@ from glassraft.jobqueue.machine.dispatch.worker_task_matching import SupportedTa
 from glassraft.jobqueue.machine.state_machine_versions import STATE_MACHINE_V3
 from glassraft.replica.loop_inputs import NoJobsReady
 from tests.replica.fakes import FakeCompletion, ReplicaHarness
-from tests.replica.test_worker_long_polls import SESSION, claimed_jobs, logged_operations
+from tests.replica.long_polls import SESSION, claimed_jobs, logged_operations
 
 
 def submit(harness: ReplicaHarness, count: int, **job: Any) -> list[str]:

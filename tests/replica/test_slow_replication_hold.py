@@ -10,7 +10,7 @@ from glassraft.jobqueue.commands import commands
 from glassraft.replica.loop_inputs import CommandRequest, HoldRequest, NoJobsReady, RequestNotServed
 from glassraft.replica.slow_replication import HOLD_LAPSES_AFTER_S
 from tests.replica.fakes import FakeCompletion
-from tests.replica.test_slow_replication import Leader, read_jobs
+from tests.replica.replicating_leader import Leader, read_jobs
 
 
 class HoldingLeader(Leader):

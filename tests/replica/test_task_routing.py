@@ -12,7 +12,7 @@ from glassraft.jobqueue.machine.state_machine_versions import STATE_MACHINE_V2
 from glassraft.replica.loop_inputs import CommandApplied, DeadlineReached, NoJobsReady
 from glassraft.service.worker_registry import MAX_TASKS_PER_WORKER, WORKER_EXPIRY_S, WorkerRegistry, check_task_names
 from tests.replica.fakes import FakeCompletion, ReplicaHarness
-from tests.replica.test_worker_long_polls import claimed_jobs, logged_operations, still_waiting
+from tests.replica.long_polls import claimed_jobs, logged_operations, still_waiting
 
 UNREPORTED_TASKS: Callable[[str], None] = lambda queue: None  # noqa: E731
 """A lookup result meaning that another worker of the queue has not reported its tasks."""

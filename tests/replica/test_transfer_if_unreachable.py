@@ -16,7 +16,7 @@ from glassraft.rpc.server import RpcServer
 from glassraft.service import leader_failure_detector
 from glassraft.service.leader_failure_detector import LeaderFailureDetector
 from tests.replica.fakes import ReplicaHarness
-from tests.replica.test_disk_space_monitor import HEALTHY, status_reply
+from tests.replica.health_checks import HEALTHY, status_reply
 from tests.support.live_cluster import eventually
 
 CANNOT_REACH_LEADER = PeerStatus(1, cannot_reach_leader=True)

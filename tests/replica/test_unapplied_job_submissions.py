@@ -10,7 +10,7 @@ from glassraft.jobqueue.machine.dispatch.worker_task_matching import SupportedTa
 from glassraft.replica import worker_long_polls
 from glassraft.replica.loop_inputs import CommandRequest, DeadlineReached, NoJobsReady
 from tests.replica.fakes import FakeCompletion, ReplicaHarness
-from tests.replica.test_worker_long_polls import SESSION, claimed_jobs, logged_operations, still_waiting
+from tests.replica.long_polls import SESSION, claimed_jobs, logged_operations, still_waiting
 
 
 def commit_command(harness: ReplicaHarness, op: str, arguments: str) -> None:

@@ -16,27 +16,8 @@ from glassraft.replica.loop_inputs import (
     NoJobsReady,
     RequestNotServed,
 )
-from tests.replica.fakes import FakeCompletion, ReplicaHarness, noop_entry, submit_entry
-
-SESSION = "0123456789abcdef0123456789abcdef"
-
-
-def claimed_jobs(completion: FakeCompletion) -> list[str]:
-    """Return the IDs of the jobs that a Take request claimed."""
-    assert isinstance(completion.result, CommandApplied), completion.result
-    assert completion.result.outcome.response is not None
-    return [job for job, _ in completion.result.outcome.response["jobs"]]
-
-
-def still_waiting(*completions: FakeCompletion) -> list[bool]:
-    return [completion.result is None for completion in completions]
-
-
-def logged_operations(harness: ReplicaHarness) -> list[str]:
-    """Return the operation names of the commands in the log."""
-    entries = harness.server.log.slice(1, max_entries=10_000, max_bytes=1 << 30)
-    return [commands.parse_operation_name(entry.command) for entry in entries if entry.kind == "command"]
-
+from tests.replica.fakes import ReplicaHarness, noop_entry, submit_entry
+from tests.replica.long_polls import SESSION, claimed_jobs, logged_operations, still_waiting
 
 # Take requests
 

@@ -25,6 +25,7 @@ from glassraft.rpc.xmlrpc_faults import Fault
 from glassraft.worker.core.actions import SendClaim
 from glassraft.worker.core.settings import WorkerSettings
 from glassraft.worker.queue_requests import QueueRequests
+from tests.rpc.slow_sockets import SlowLinkCredentials, SlowSocket
 from tests.support.forks import run_in_fork
 from tests.support.live_cluster import eventually
 
@@ -113,28 +114,6 @@ def long_attempts(monkeypatch: pytest.MonkeyPatch) -> None:
 
 def make_short_timeout_client(nodes: FakeCluster, timeout_s: float = 0.3, try_timeout_s: float = 10.0) -> LeaderClient:
     return LeaderClient(nodes.addresses, timeout_s=timeout_s, try_timeout_s=try_timeout_s)
-
-
-class SlowSocket(socket.socket):
-    """A socket that simulates one megabyte per second by advancing the test's clock."""
-
-    passed_s = 0.0
-
-    def _advance_clock(self, length: int) -> int:
-        SlowSocket.passed_s += length / 1_000_000
-        return length
-
-    def sendall(self, data: Any, flags: int = 0) -> None:
-        super().sendall(data, flags)
-        self._advance_clock(len(data))
-
-    def recv_into(self, buffer: Any, nbytes: int = 0, flags: int = 0) -> int:
-        return self._advance_clock(super().recv_into(buffer, nbytes, flags))
-
-
-class SlowLinkCredentials(ClientCredentials):
-    def connect(self, host: str, port: int, timeout_s: float) -> socket.socket:
-        return SlowSocket(fileno=super().connect(host, port, timeout_s).detach())
 
 
 @pytest.fixture

@@ -19,7 +19,7 @@ from glassraft.simulation.single_run import Result, draw_run_inputs, simulate
 from glassraft.tasks.attempt_outcome import AttemptOutcome
 from glassraft.worker.core.attempt import AbortReason, Attempt
 from glassraft.worker.core.outcome_reports import build_outcome_report
-from tests.simulation.test_queue_invariants import CheckedQueue
+from tests.simulation.checked_queue import CheckedQueue
 
 MAX_SEEDS = 100
 

@@ -14,54 +14,17 @@ import pytest
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.commands import commands
 from glassraft.jobqueue.machine.jobs import bulk_operations
-from glassraft.jobqueue.machine.state_machine import EntryApplyResult, StateMachine
-from glassraft.jobqueue.machine.store import Store
-from glassraft.raft.messages import Entry
+from glassraft.jobqueue.machine.state_machine import EntryApplyResult
 from glassraft.simulation.actors.retrying_client_call import CallOutcome
 from glassraft.simulation.checks.client_history import JOB_HISTORY_LIMIT_DOTTED_NAME, ClientHistory
 from glassraft.simulation.checks.coverage_observer import CoverageCounts
-from glassraft.simulation.checks.queue_invariants import REFERENCE_MODEL_INVARIANT_NAME, QueueChecks
+from glassraft.simulation.checks.queue_invariants import REFERENCE_MODEL_INVARIANT_NAME
 from glassraft.simulation.checks.raft_invariants import PropertyViolation
 from glassraft.simulation.mutants.raft import MUTANTS
 from glassraft.simulation.world import patch_production_limits
-from tests.support.queue_driver import START_MS, QueueDriver
+from tests.simulation.checked_queue import CheckedQueue
 
 RETENTION = {"retention_ms": 600_000}
-
-
-class CheckedQueue(QueueDriver):
-    """A queue that `QueueChecks` observes, as it observes the first node of a simulated cluster."""
-
-    def __init__(self, store: type[Store] = Store) -> None:
-        super().__init__()
-        self.store = store
-        self.checks = QueueChecks()
-        self.blackout_ms = 0
-        """Milliseconds by which the clocks advanced during a blackout while simulated time did not."""
-        self.restart()
-
-    def restart(self) -> None:
-        self.machine = StateMachine(self.connection, self.store)
-
-    def apply(self, kind: str, command: str) -> EntryApplyResult:
-        outcome = super().apply(kind, command)
-        entry = Entry(self.machine.applied_index, 1, kind, command)
-        self.checks.on_entry_applied(self.node(), entry, outcome)
-        return outcome
-
-    def node(self) -> Any:
-        now_s = (self.now_ms - self.blackout_ms - START_MS) / 1000
-        world = SimpleNamespace(time=SimpleNamespace(now=now_s))
-        return SimpleNamespace(
-            id=1, machine=self.machine, world=world, queue=SimpleNamespace(connection=self.connection)
-        )
-
-    def execute(self, op: str, arguments: str) -> dict[str, Any]:
-        outcome = self.command(op, arguments)
-        return outcome.response or {}
-
-    def session_command(self, op: str, arguments: str, number: int, low: int) -> EntryApplyResult:
-        return self.command(op, arguments, "ab" * 16, number, low)
 
 
 @dataclass(frozen=True)

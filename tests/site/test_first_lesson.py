@@ -7,7 +7,7 @@ import pytest
 from glassraft.gui.drawing.shapes import Text
 from glassraft.gui.surface import PointerMoved
 from glassraft.site.app import surface
-from tests.site.test_lesson_layout import play
+from tests.site.lesson_steps import play
 from tests.site.visitor import visit
 
 RAFT_DETAILS = re.compile(r"term|vote|token|commit|index|entr[yi]|follower|candidate|violated|quorum", re.IGNORECASE)

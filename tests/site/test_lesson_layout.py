@@ -14,21 +14,17 @@ from glassraft.gui.drawing.shapes import Text
 from glassraft.gui.drawing.theme import FONTS
 from glassraft.gui.scene.lessons import lesson
 from glassraft.gui.state.lesson_text import describe_lesson
-from glassraft.learning.course import read_lessons_by_id
 from glassraft.site.app import surface
 from tests.gui.text_fit import find_text_problems, measure_widest_font
-from tests.site.visitor import Visitor, visit
+from tests.site.lesson_steps import LAPTOP, LESSONS, PHONE, PROJECTOR, play, set_viewport
+from tests.site.visitor import Visitor
 from tests.support.browser import open_page
 from tests.support.fake_page import FakePage
 from tests.support.sampling import mostly_thorough
-from tests.support.scripts import ROOT
 
-LAPTOP, PROJECTOR, PHONE = (1366, 660), (1920, 1080), (390, 700)
 MIN_FONT_SIZES = {LAPTOP: 16, PROJECTOR: 24, PHONE: 14}
 """The smallest size of a lesson's text and answers in each viewport, in the screen's pixels."""
 
-SITE_HEADER_HEIGHT = 44
-LESSONS = [*(f"lesson={id}" for id in read_lessons_by_id(ROOT / "lessons")), "quiz"]
 RULES = ["rule=votes-twice", "rule=half-is-a-majority", "rule=votes-counted-twice"]
 
 FIND_HTML_PROBLEMS = """([steps, minFontSize]) => {
@@ -86,28 +82,6 @@ def _wide_fonts_and_no_waiting(monkeypatch: pytest.MonkeyPatch) -> None:
     fonts_by_css = {css: name for name, css in surface.CSS_FONTS.items()}
     monkeypatch.setattr(FakePage, "measure", lambda _, text, css: measure_widest_font(text, fonts_by_css[css]))
     monkeypatch.setattr(surface, "EARLY_S", 60.0)  # Every tick draws a frame.
-
-
-def play(fragment: str) -> Iterator[tuple[Visitor, str]]:
-    """Yield the visitor and a description of the step, before and after each step has run."""
-    with visit() as visitor:
-        visitor.page.send("preferences", dark=False, reduced_motion=True)
-        visitor.open(fragment)
-        while True:
-            content = visitor.page.last("lesson")["content"]
-            if len(content["answers"]) > 1 and not content["explanation"]:
-                longest = max(content["answers"], key=lambda answer: len(answer["text"]))
-                visitor.page.send("lesson_action", action="choose", choice=longest["choice"])
-            yield visitor, f"#{fragment}&step={content['step_index'] + 1}{'&result' * bool(content['verdict'])}"
-            if content["step_index"] == content["step_count"]:
-                return
-            visitor.page.send("lesson_action", action="next")
-
-
-def set_viewport(visitor: Visitor, width: int, height: int) -> None:
-    visitor.app.surface.is_touch = (width, height) == PHONE
-    visitor.page.send("resize", width=width, height=height - SITE_HEADER_HEIGHT)
-    visitor.page.send("tick")
 
 
 def assert_no_problems(problems: list[tuple[str, str]]) -> None:

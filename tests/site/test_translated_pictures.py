@@ -4,7 +4,7 @@ import pytest
 
 from glassraft.gui.drawing.shapes import Text
 from glassraft.site.app import surface
-from tests.site.test_lesson_layout import LAPTOP, LESSONS, play, set_viewport
+from tests.site.lesson_steps import LAPTOP, LESSONS, play, set_viewport
 from tests.site.visitor import Visitor
 from tests.support.sampling import mostly_thorough
 

@@ -47,30 +47,14 @@ def test_child_processes_import_task_modules_in_given_order(import_source: Impor
     assert registry.modules_of([registry.TASKS["order"]]) == ["set_up", "a_shop"]
 
 
-def logged(function: Callable[..., Any]) -> Callable[..., Any]:
-    """Decorate without `functools.wraps`, as many users do."""
-
-    def wrapper(*args: Any) -> Any:
-        return function(*args)
-
-    return wrapper
-
-
-def times(factor: int) -> Callable[[int], int]:
-    def multiplied(value: int) -> int:
-        return factor * value
-
-    return multiplied
-
-
 DUPLICATE_NAME_CASES = {
     "one after the other": ("@task\ndef a(): ...\n@task\ndef a(): ...\n", 2, 4),
     "under one decorator": (
-        "from tests.tasks.test_registry import logged\n@task\n@logged\ndef a(): ...\n@task\n@logged\ndef b(): ...\n",
+        "from tests.tasks.factories import logged\n@task\n@logged\ndef a(): ...\n@task\n@logged\ndef b(): ...\n",
         3,
         6,
     ),
-    "from one factory": ("from tests.tasks.test_registry import times\na = task(times(2))\nb = task(times(3))\n", 3, 4),
+    "from one factory": ("from tests.tasks.factories import times\na = task(times(2))\nb = task(times(3))\n", 3, 4),
     "in a loop": ("for n in 1, 2:\n    task(name='same')(lambda n=n: n)\n", 3, 3),
 }
 
@@ -92,7 +76,7 @@ def test_duplicate_task_name_across_files_is_rejected(import_source: ImportSourc
 
 
 def test_factory_can_create_tasks_with_distinct_names(import_source: ImportSource) -> None:
-    text = "from tests.tasks.test_registry import times\nfor n in 2, 3:\n    task(name=f'times {n}')(times(n))\n"
+    text = "from tests.tasks.factories import times\nfor n in 2, 3:\n    task(name=f'times {n}')(times(n))\n"
     import_source(text)
     assert [registry.TASKS[f"times {n}"](10) for n in (2, 3)] == [20, 30]
 
@@ -165,8 +149,8 @@ def test_bound_method_task_holds_its_name_until_object_is_collected() -> None:
 
 def test_child_processes_import_module_that_registered_task(import_source: ImportSource) -> None:
     """The module of the decorator that created the function is not enough."""
-    module = import_source("from tests.tasks.test_registry import logged\n@task(name='a')\n@logged\ndef a(): ...\n")
-    assert registry.modules_of([module.a]) == [module.__name__, __name__]
+    module = import_source("from tests.tasks.factories import logged\n@task(name='a')\n@logged\ndef a(): ...\n")
+    assert registry.modules_of([module.a]) == [module.__name__, "tests.tasks.factories"]
 
 
 def test_task_accepts_keyword_argument_named_self() -> None:

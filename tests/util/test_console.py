@@ -10,6 +10,7 @@ import pytest
 
 from glassraft.util import console
 from tests.support.scripts import ROOT, run_script, start_script
+from tests.util.console_programs import interrupted, run_with_broken_stdout
 
 
 @pytest.mark.parametrize(
@@ -61,11 +62,6 @@ def test_output_is_utf_8_except_on_a_terminal(
     assert output.buffer.getvalue() == written + os.linesep.encode()  # type: ignore[attr-defined]
 
 
-@console.with_console_error_handling
-def interrupted() -> int:
-    raise KeyboardInterrupt
-
-
 def test_ctrl_c_prints_one_line_and_returns_130(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -77,7 +73,11 @@ def test_ctrl_c_prints_one_line_and_returns_130(
 @pytest.mark.thorough
 def test_ctrl_c_stays_silent_if_loading_hook_is_installed() -> None:
     process = subprocess.run(
-        [sys.executable, "-c", "import glassraft.startup_guard; from tests.util.test_console import *; interrupted()"],
+        [
+            sys.executable,
+            "-c",
+            "import glassraft.startup_guard; from tests.util.console_programs import *; interrupted()",
+        ],
         cwd=ROOT,
         capture_output=True,
     )
@@ -111,18 +111,6 @@ def test_print_line_ignores_broken_pipe(unbuffered: str) -> None:
     )
     process = run_with_broken_stdout(["-c", code], PYTHONUNBUFFERED=unbuffered)
     assert (process.returncode, process.stderr) == (3, b"")
-
-
-def run_with_broken_stdout(program: list[str], **variables: str) -> subprocess.CompletedProcess[bytes]:
-    """Run Python with `program` as its arguments and with stdout connected to a pipe that has no reader."""
-    read, write = os.pipe()
-    os.close(read)
-    try:
-        return subprocess.run(
-            [sys.executable, *program], cwd=ROOT, env=os.environ | variables, stdout=write, stderr=subprocess.PIPE
-        )
-    finally:
-        os.close(write)
 
 
 @pytest.mark.thorough

@@ -7,7 +7,7 @@ import pytest
 from glassraft import BadArgument, JobQueue
 from glassraft.testing import isolated_queue
 from glassraft.web import create_app
-from tests.web.test_pages import Visitor
+from tests.web.visitor import Visitor
 
 
 @pytest.fixture(autouse=True)

@@ -11,7 +11,7 @@ from glassraft.embedded.clock import ManualClock
 from glassraft.jobqueue.queries import reader, task_errors
 from tests.web.sample_queue import add_dead_job
 from tests.web.support import submit_dead_job
-from tests.web.test_pages import Visitor
+from tests.web.visitor import Visitor
 
 
 @pytest.fixture

@@ -8,16 +8,14 @@ from typing import Any
 
 import pytest
 
-from glassraft import Fault, JobQueue, Worker
+from glassraft import Fault, JobQueue
 from glassraft.errors import NoQuorum, OutcomeUnknown
 from glassraft.worker.core import claims, leases
 from glassraft.worker.core.attempt import Attempt
 from tests.support.live_cluster import eventually
-from tests.support.workers import running_workers, tasks_in_modules
-from tests.worker import crashing_tasks
+from tests.support.workers import running_workers
 from tests.worker.crashing_tasks import read_starts
-
-NO_BACKOFF = {"delays": [0]}
+from tests.worker.sample_attempts import NO_BACKOFF, make_worker
 
 
 @pytest.fixture
@@ -36,15 +34,6 @@ def log(tmp_path: Path) -> str:
 def gate(tmp_path: Path) -> Iterator[Path]:
     yield tmp_path / "gate"
     (tmp_path / "gate").touch()
-
-
-def make_worker(queue: JobQueue, concurrency: int = 1, **options: Any) -> Worker:
-    return Worker(queue, tasks_in_modules(crashing_tasks), concurrency=concurrency, **options)
-
-
-def make_attempt(**fields: Any) -> Attempt:
-    job = {"id": "c1", "token": 1, "task": "t", "timeout_ms": None, "failures": 0, "max_attempts": 2, **fields}
-    return Attempt(job, 0.0, 30.0)
 
 
 @pytest.mark.thorough

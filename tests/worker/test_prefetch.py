@@ -31,7 +31,7 @@ from tests.support import library_tasks, sample_tasks
 from tests.support.in_memory_queue import Unreachable
 from tests.support.live_cluster import eventually
 from tests.support.workers import running_workers, tasks_in_modules
-from tests.worker.test_attempt_rules import make_attempt
+from tests.worker.sample_attempts import make_attempt
 
 TASKS = tasks_in_modules(sample_tasks, library_tasks)
 

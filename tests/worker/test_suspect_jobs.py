@@ -19,7 +19,7 @@ from glassraft.worker.core.suspect_jobs import SuspectJobs
 from tests.support.live_cluster import eventually
 from tests.support.workers import running_workers
 from tests.worker.crashing_tasks import read_starts
-from tests.worker.test_attempt_rules import NO_BACKOFF, make_attempt, make_worker
+from tests.worker.sample_attempts import NO_BACKOFF, make_attempt, make_worker
 
 LEASE_S = 30
 

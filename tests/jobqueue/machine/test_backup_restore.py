@@ -17,7 +17,7 @@ from glassraft.jobqueue.machine.cluster_ids import (
 )
 from glassraft.jobqueue.machine.state_machine_versions import LATEST_STATE_MACHINE_VERSION
 from glassraft.jobqueue.validators import DAY_MS
-from tests.jobqueue.machine.test_job_wait_reasons import blocking_reason, explain_waiting
+from tests.jobqueue.machine.wait_explanations import blocking_reason, explain_waiting
 from tests.support.queue_driver import SESSION, START_MS, QueueDriver
 
 MINUTE_MS = 60_000

@@ -7,7 +7,7 @@ import pytest
 from glassraft.jobqueue.commands import commands
 from glassraft.jobqueue.machine import timers
 from glassraft.jobqueue.machine.workflows import dependencies
-from tests.jobqueue.machine.test_job_wait_reasons import explain_waiting
+from tests.jobqueue.machine.wait_explanations import explain_waiting
 from tests.support.queue_driver import new_queue
 
 

@@ -15,8 +15,8 @@ from glassraft.jobqueue.machine.jobs import bulk_operations, task_counts, task_m
 from glassraft.jobqueue.queries import job_search, reader
 from glassraft.service import metrics
 from glassraft.service.prometheus import format_metrics
-from tests.jobqueue.machine.test_bulk_operations import start_bulk
-from tests.jobqueue.queries.test_job_search import list_all
+from tests.jobqueue.machine.bulk_driver import start_bulk
+from tests.jobqueue.queries.job_listing import list_all
 from tests.support.queue_driver import START_MS, QueueDriver
 from tests.support.sampling import mostly_thorough
 

@@ -8,6 +8,7 @@ from typing import Any
 import pytest
 
 from glassraft.jobqueue.queries import job_batches, reader
+from tests.jobqueue.queries.job_listing import list_all
 from tests.support.queue_driver import QueueDriver, new_queue
 
 
@@ -15,15 +16,6 @@ from tests.support.queue_driver import QueueDriver, new_queue
 def queue() -> Iterator[QueueDriver]:
     with new_queue() as driver:
         yield driver
-
-
-def list_all(queue: QueueDriver, /, **wanted: Any) -> list[str]:
-    found, after = [], ""
-    while True:
-        page = queue.reader.list_jobs(after=after, limit=7, **wanted)
-        found += [job["id"] for job in page["jobs"]]
-        if not (after := page["next"]):
-            return found
 
 
 def count_steps(queue: QueueDriver, query: Callable[[], object]) -> int:

@@ -8,8 +8,8 @@ from glassraft.jobqueue import wording
 from glassraft.jobqueue.commands import commands
 from glassraft.jobqueue.machine.jobs import bulk_operations
 from glassraft.jobqueue.machine.state_machine_versions import LATEST_STATE_MACHINE_VERSION
-from tests.jobqueue.machine.test_bulk_operations import finish_bulk, get_progress, start_bulk
-from tests.jobqueue.queries.test_job_search import list_all
+from tests.jobqueue.machine.bulk_driver import finish_bulk, get_progress, start_bulk
+from tests.jobqueue.queries.job_listing import list_all
 from tests.support.queue_driver import QueueDriver
 
 

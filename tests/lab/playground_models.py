@@ -1,0 +1,7 @@
+"""A function that builds the playground's model for a lab solution."""
+
+from glassraft.gui.state.playground_state import PlaygroundDisplayState
+
+
+def model_of(playground):
+    return PlaygroundDisplayState(playground).model
