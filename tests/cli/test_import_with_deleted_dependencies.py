@@ -81,3 +81,12 @@ def test_dependency_that_this_cluster_has_is_accepted(
     dependency = queue.get_batch(queue.batch("pages"))["id"] if is_batch else queue.submit("extract")
     exported[1] |= {"after": [dependency], "deleted_dependencies": {dependency: "failed"}}
     assert submit(exported)[0] == 0
+
+
+@pytest.mark.parametrize("outcome", ["succeeded", "empty"])
+def test_deleted_dependency_that_was_met_is_dropped(outcome: str, exported: list[Any], submit: Run) -> None:
+    [dependency] = exported[1]["after"]
+    exported[1]["deleted_dependencies"] = {dependency: outcome}
+    status, output = submit(exported)
+    assert status == 0
+    assert "the copies run without them" in output
