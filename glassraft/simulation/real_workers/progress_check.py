@@ -1,7 +1,7 @@
 """The check that, without faults, no slot stays free while a job is ready, postponed, or held by a broken worker.
 
 These runs set no limits, so the only exemptions are processes that do not start, and the separation of suspect jobs.
-The latter is written from "When a job kills its worker" in docs/how-to/workers.md, and uses neither the core's code nor
+The latter is written from "Suspect jobs" in docs/guarantees.md, and uses neither the core's code nor
 the losses and waits that a claim reports.
 """
 
