@@ -57,15 +57,22 @@ def vary_heartbeat(source: str, directory: Path) -> list[list[str]]:
     return [["Heartbeat, ms", *header[2:]], *rows]
 
 
+def format_median_and_range(values: tuple[str, ...]) -> str:
+    """Summarise an odd number of results, keeping their precision."""
+    ordered = sorted(values, key=float)
+    median = ordered[len(ordered) // 2]
+    return median if ordered[0] == ordered[-1] else f"{median} ({ordered[0]} to {ordered[-1]})"
+
+
 def replace_table(name: str, runs: list[list[list[str]]]) -> None:
-    """Replace a table with the results of several runs, side by side in each cell."""
+    """Replace a table with the medians and ranges of several runs."""
     host = f"Python {platform.python_version()} on {platform.system()} with {os.cpu_count()} cores"
-    lines = [f"Each cell has {len(runs)} runs of Glassraft {glassraft.__version__}, with {host}:", ""]
+    lines = [f"Medians and ranges of {len(runs)} runs of Glassraft {glassraft.__version__}, with {host}:", ""]
     header = runs[0][0]
     body = []
     for rows in zip(*(run[1:] for run in runs), strict=True):
         varied, *measured = zip(*rows, strict=True)
-        body.append([varied[0], *map(" / ".join, measured)])
+        body.append([varied[0], *map(format_median_and_range, measured)])
     lines += [f"| {' | '.join(row)} |" for row in (header, ["---"] * len(header), *body)]
     section = "\n".join(lines)
     pattern = rf"(<!-- {name}: .*? -->\n).*?(<!-- /{name} -->)"
