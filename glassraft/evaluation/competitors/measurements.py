@@ -27,7 +27,7 @@ LOAD_BEFORE_KILL_S, LOAD_AFTER_KILL_S = 0.5, 0.1
 PROBE_INTERVAL_S: Final = 0.01
 """Seconds between the submissions of a failover trial, which limits the resolution of its result."""
 PROBE_CLIENTS: Final = 60
-"""Enough clients that one is always free, even if every submission waits for `REQUEST_TIMEOUT_S`."""
+"""Enough clients that one is free as long as no submission takes longer than `REQUEST_TIMEOUT_S`."""
 MEASUREMENT_TIMEOUT_S: Final = 60.0
 
 
