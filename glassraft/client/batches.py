@@ -271,10 +271,15 @@ def poll_with_backoff(fetch: Callable[[float], T], timeout: float | None) -> Ite
 
 
 def iter_poll_timeouts_and_pauses(timeout: float | None) -> Iterator[tuple[float, float]]:
-    """Yield, for each poll, its RPC timeout and the pause after it, in seconds. Pauses double; the last is 0."""
-    deadline = math.inf if timeout is None else time.monotonic() + timeout
+    """Yield, for each poll, its RPC timeout and the pause after it, in seconds. Pauses double; the last is 0.
+
+    Any positive timeout allows two polls, because an inline queue runs jobs between them.
+    """
+    remaining_s = math.inf if timeout is None else timeout
+    deadline = time.monotonic() + remaining_s
     pause_s = INITIAL_POLL_INTERVAL_S
-    while (remaining_s := deadline - time.monotonic()) > 0:
+    while remaining_s > 0:
         yield max(remaining_s, MIN_POLL_TIMEOUT_S), min(pause_s, remaining_s)
         pause_s = min(MAX_POLL_INTERVAL_S, 2 * pause_s)
+        remaining_s = deadline - time.monotonic()
     yield MIN_POLL_TIMEOUT_S, 0.0

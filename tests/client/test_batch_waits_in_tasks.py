@@ -11,22 +11,23 @@ from glassraft.testing import drain, isolated_queue
 pytestmark = pytest.mark.usefixtures("tasks_as_before")
 
 
+@pytest.mark.parametrize("timeout_s", [1, 1e-9])
 @pytest.mark.parametrize("parent", ["waits_for_batch", "awaits_for_batch"])
-def test_batch_finishes_while_a_task_waits_for_it(parent: str) -> None:
+def test_batch_finishes_while_a_task_waits_for_it(parent: str, timeout_s: float) -> None:
     @task
     def double_in_batch(number: int) -> int:
         return 2 * number
 
     @task
     def waits_for_batch() -> dict[str, int]:
-        return glassraft.map(double_in_batch, [1, 2]).batch.wait(1)
+        return glassraft.map(double_in_batch, [1, 2]).batch.wait(timeout_s)
 
     @task
     async def awaits_for_batch() -> dict[str, int]:
         async with AsyncJobQueue(default_queue()) as client:
             async with await client.batch() as batch:
                 await batch.submit_many([double_in_batch.spec(1), double_in_batch.spec(2)])
-            return await batch.wait(1)
+            return await batch.wait(timeout_s)
 
     with JobQueue.inline(raise_errors=True) as queue:
         assert queue.submit(parent).result()["succeeded"] == 2
