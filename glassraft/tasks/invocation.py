@@ -143,7 +143,7 @@ def may_retry_after_timeout(name: str, done: AttemptOutcome) -> bool:
 
 
 def ensure_picklable(outcome: AttemptOutcome) -> AttemptOutcome:
-    """Return the outcome with its follow-up jobs reduced to JSON values, or a permanent failure if one is invalid.
+    """Return the outcome with follow-up jobs that can be pickled, or a permanent failure if one is invalid.
 
     Call this after the hooks, which see a success in a thread too, where only the worker's client rejects the job.
     """

@@ -5,11 +5,13 @@ do: a custom `complete_many` may read or change the spec, and the client would t
 """
 
 import json
+import pickle
 from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Any
 
+from glassraft.errors import BadArgument
 from glassraft.jobqueue.canonical_json import encode_in_order
 from glassraft.tasks.job_specs import encode_job_as_json, normalise_job_spec
 from glassraft.tasks.typed_calls import (
@@ -29,10 +31,27 @@ class _HandlerTask:
 
 
 def make_portable(spec: Mapping[str, Any]) -> dict[str, Any]:
-    """Return a spec of the same job that any process can unpickle. Raise `BadArgument` if it cannot be encoded."""
+    """Return a spec of the same job that the worker can unpickle.
+
+    A spec that cannot be encoded here keeps its objects, because it may name a typed task that only the worker has
+    imported. Raise `BadArgument` if those objects cannot be pickled and unpickled either.
+    """
     spec = encode_job_arguments(normalise_job_spec(spec))
-    encode_job_as_json(spec)  # Reject what the client would reject, with the same message.
+    try:
+        encode_job_as_json(spec)  # Reject what the client would reject, with the same message.
+    except BadArgument:
+        if not _survives_pickling(spec):
+            raise
+        return dict(spec)
     return _copy_fields(spec)
+
+
+def _survives_pickling(spec: Mapping[str, Any]) -> bool:
+    try:
+        pickle.loads(pickle.dumps(spec, pickle.HIGHEST_PROTOCOL))
+    except Exception:  # Custom pickling code can raise any exception.
+        return False
+    return True
 
 
 def _copy_fields(fields: Mapping[str, Any]) -> dict[str, Any]:

@@ -58,10 +58,13 @@ VALID: dict[str, Callable[[Callable[..., None]], None]] = {
     "typed by name": lambda submit: submit("typed_step", kwargs={"job": "", "data": b"abc"}),
     "typed handler": lambda submit: submit("plain_step", on_dead=("typed_step", [b"abc"])),
     "handler's timestamp": lambda submit: submit("plain_step", on_dead=("dated_step", [EPOCH])),
+    "known to the worker": lambda submit: submit("step_in_worker_only", "", EPOCH.date()),
+    "handler known to the worker": lambda submit: submit("plain_step", on_dead=("step_in_worker_only", [EPOCH.date()])),
 }
 INVALID: dict[str, Callable[[Callable[..., None]], None]] = {
     "lambda": lambda submit: submit(plain_step, lambda: 1),
     "unloadable": lambda submit: submit(plain_step, Unloadable()),
+    "not JSON": lambda submit: submit(plain_step, EPOCH),
     "unknown option": lambda submit: submit("plain_step", colour="red"),
     "out of range": lambda submit: submit("plain_step", max_attempts=-1),
 }

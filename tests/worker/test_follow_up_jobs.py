@@ -6,11 +6,13 @@ import sys
 from collections.abc import Iterable, Iterator, Sequence
 from concurrent.futures import Executor, Future, ProcessPoolExecutor
 from contextlib import closing
+from datetime import date
 from types import ModuleType
 from typing import Any
 
 import pytest
 
+import glassraft
 from glassraft.client.worker_admin_api import encode_job_success_report
 from glassraft.worker import Worker
 from glassraft.worker.core import claims
@@ -26,6 +28,11 @@ def module(tasks_as_before: None) -> Iterator[ModuleType]:
     """Import the tasks for one test only, because a registered typed task changes the requests of every client."""
     require_packages("pydantic")
     imported = importlib.import_module("tests.worker.follow_up_tasks")
+
+    @glassraft.task(typed=True)
+    def step_in_worker_only(job: str, day: date) -> None:
+        """Do nothing. The job processes do not import this task, because the workers do not serve it."""
+
     yield imported
     del sys.modules[imported.__name__]
 
@@ -92,6 +99,8 @@ def test_follow_up_jobs_from_process_equal_those_from_thread(
     assert "start_within_ms" not in seen["deadline"]
     assert seen["typed"]["args"] == ["", "YWJj"]
     assert seen["typed handler"]["on_dead"]["args"] == ["YWJj"]
+    assert seen["known to the worker"]["args"] == ["", "1970-01-01"]
+    assert seen["handler known to the worker"]["on_dead"]["args"] == ["1970-01-01"]
 
 
 @pytest.mark.parametrize("suffix", ["", "_async"])
