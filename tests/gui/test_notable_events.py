@@ -137,6 +137,18 @@ def test_election_names_the_leader_that_it_replaced():
     assert events == ["n1 was killed.", "n5 was killed.", "n2 was elected leader of term 2, replacing n1."]
 
 
+@pytest.mark.parametrize(
+    ("script", "leader"),
+    [
+        (f"{FIVE_NODES}; transfer n1 n2; crash n4; crash n5", "n2"),
+        (f"{FIVE_NODES}; cut n3; timeout n3; heal; heartbeat n1; timeout n4; crash n4; timeout n2", "n4"),
+        (f"{FIVE_NODES}; cut n1 n2 | n3 n4 n5; propose n1 a; timeout n3; heal; heartbeat n3; timeout n4", "n4"),
+    ],
+)
+def test_last_election_after_an_action_outlasts_its_other_effects(script, leader):
+    assert any(text.startswith(f"{leader} was elected") for text in list_events(script))
+
+
 def test_link_fault_stays_listed_only_while_it_is_in_force():
     script = f"{FIVE_NODES}; cut n1; crash n2 n3 n4; restart n2; restart n3"
     assert list_events(script)[0] == ISOLATED

@@ -17,6 +17,8 @@ class Importance(IntEnum):
     CATCH_UP = auto()
     ELECTION = auto()
     OTHER_EFFECT = auto()
+    LAST_ELECTION = auto()
+    """The last election of an episode. Without it, the list would leave open which node led afterwards."""
     ACTION = auto()
 
 
@@ -46,11 +48,16 @@ def rank_events(events: Sequence[past.PastEvent], fault_in_force: past.PastEvent
     """
     episode = 0
     keys = []
+    last_elections: dict[int, int] = {}
     for i, event in enumerate(events):
         importance = classify(event)
         if importance is Importance.ACTION or (i > 0 and event.at > events[i - 1].at + MAX_EFFECT_DELAY_S):
             episode += 1
         keys.append((episode, importance, i))
+        if importance is Importance.ELECTION:
+            last_elections[episode] = i
+    for own, i in last_elections.items():
+        keys[i] = own, Importance.LAST_ELECTION, i
     keys = [(episode if events[i] is fault_in_force else own, importance, i) for own, importance, i in keys]
     ranks = {i: rank for rank, (_, _, i) in enumerate(sorted(keys))}
     return [replace(event, rank=ranks[i]) for i, event in enumerate(events)]
