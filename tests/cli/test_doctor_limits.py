@@ -61,3 +61,14 @@ def test_doctor_advises_upgrading_whichever_is_older(
     config = write_config(tmp_path, [7401])
     findings, _ = doctor.check_node(config, config.node(1), NO_CREDENTIALS)
     assert [finding.to_do for finding in findings if finding.to_do] == [advice]
+
+
+def test_disk_space_is_not_reported_if_the_data_directory_is_private(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    config = write_config(tmp_path, [7401])
+    config.make_folders()
+    config.raft_file(1).touch()
+    assert len(list(doctor.check_local_disk(config))) == 1
+    monkeypatch.setattr(Path, "glob", Mock(side_effect=PermissionError))  # File modes do not restrict root.
+    assert list(doctor.check_local_disk(config)) == []

@@ -203,8 +203,12 @@ def check_certificate_authority(config: Config) -> Iterator[Finding]:
 
 
 def check_local_disk(config: Config) -> Iterator[Finding]:
-    """Report the free disk space, if a node stores its data on this host."""
-    if not any(config.folders.data.glob("node-*.raft.db")):
+    """Report the free disk space, if a node stores its data on this host and the user can read that directory."""
+    try:
+        has_data = any(config.folders.data.glob("node-*.raft.db"))
+    except PermissionError:  # Under systemd, the directory is private.
+        return
+    if not has_data:
         return
     disk = shutil.disk_usage(config.folders.data)
     required_bytes = max(config.disk.min_free_bytes, disk.total * config.disk.min_free_percent // 100)
