@@ -7,7 +7,7 @@ import subprocess
 import sys
 import threading
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Generator, Iterator
 from concurrent.futures import Executor, ThreadPoolExecutor
 from importlib.util import find_spec
 from pathlib import Path
@@ -82,7 +82,18 @@ def configure_hypothesis(config: pytest.Config) -> None:
 
 def pytest_sessionstart() -> None:
     os.environ.pop("PYTHONUNBUFFERED", None)  # Users do not set it, and it would hide a missing flush in a subprocess.
+    os.environ["LANGUAGE"] = "C"  # Otherwise argparse searches the disk for a translation of each of its messages.
     gc.set_threshold(GC_THRESHOLD)
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_collection() -> Generator[None, object, object]:
+    """Pause the garbage collector, because nearly everything that the collection allocates stays in use."""
+    gc.disable()
+    try:
+        return (yield)
+    finally:
+        gc.enable()
 
 
 def pytest_collection_finish(session: pytest.Session) -> None:
@@ -113,34 +124,36 @@ def check_for_leaks() -> Iterator[None]:
         time.sleep(0.01)
 
 
-def find_leaks(threads: set[threading.Thread], children: dict[int, str]) -> list[str]:
+def find_leaks(threads: set[threading.Thread], children: set[int]) -> list[str]:
     """Describe each running thread and child process that is not among the given ones."""
     new_threads = [f"thread {thread.name}" for thread in threading.enumerate() if thread not in threads]
+    commands = {pid: read_command_line(pid) for pid in child_processes() - children}
     new_children = [
         f"process {pid} ({command})"
-        for pid, command in child_processes().items()
-        if pid not in children and not any(name in command for name in MULTIPROCESSING_HELPERS)
+        for pid, command in commands.items()
+        if not any(name in command for name in MULTIPROCESSING_HELPERS)
     ]
     return new_threads + new_children
 
 
-def child_processes() -> dict[int, str]:
-    """Return the command line of each child process, by PID. The result is empty except on Linux."""
+def child_processes() -> set[int]:
+    """Return the IDs of the child processes. The result is empty except on Linux."""
     if sys.platform != "linux":
-        return {}
-    found = {}
-    for task in Path("/proc/self/task").iterdir():
-        try:
-            pids = (task / "children").read_text().split()
-        except OSError:  # The thread has just exited.
-            continue
-        for pid in pids:
-            try:
-                command = Path(f"/proc/{pid}/cmdline").read_bytes()
-            except OSError:
-                continue
-            found[int(pid)] = command.replace(b"\0", b" ").decode(errors="replace").strip()
-    return found
+        return set()
+    threads = os.listdir("/proc/self/task")
+    return {int(pid) for thread in threads for pid in read_proc_file(f"self/task/{thread}/children").split()}
+
+
+def read_command_line(pid: int) -> str:
+    return read_proc_file(f"{pid}/cmdline").replace(b"\0", b" ").decode(errors="replace").strip()
+
+
+def read_proc_file(name: str) -> bytes:
+    try:
+        with open(f"/proc/{name}", "rb", buffering=0) as file:
+            return file.read()
+    except OSError:  # The thread or process has just exited.
+        return b""
 
 
 @pytest.fixture(scope="session")

@@ -14,9 +14,11 @@ from glassraft.cli.commands.completion import collect_completions, generate_scri
 from glassraft.lab.cli import build_parser as build_lab_parser
 from glassraft.node import arguments as node_arguments
 
+PARSER = build_parser()
+
 
 def find_completions(*path):
-    return next(level for level in collect_completions(build_parser()) if level.path == path)
+    return next(level for level in collect_completions(PARSER) if level.path == path)
 
 
 def capture_parser(parse_arguments):
@@ -49,7 +51,7 @@ def test_listed_commands_are_those_of_the_lab():
 def test_no_word_is_offered_for_a_path_so_that_the_shell_offers_files(shell, line):
     if not shutil.which(shell):
         pytest.skip(f"{shell} is missing")
-    script = generate_script(shell, "g", build_parser())
+    script = generate_script(shell, "g", PARSER)
     count = len(line.split())
     if shell == "bash":
         script += f'\nCOMP_WORDS=(g {line}); COMP_CWORD={count}; _g; echo "${{COMPREPLY[*]:-files}}"'

@@ -7,9 +7,11 @@ import pytest
 from glassraft.cli.app import build_parser
 from glassraft.gui.display_options import add_display_options
 
+PARSER = build_parser()
+
 
 def parse(line):
-    return build_parser().parse_args(line.split())
+    return PARSER.parse_args(line.split())
 
 
 @pytest.mark.parametrize("option", ["--concurrency 7", "--concurrency=7", "--slots 7", "--sl 7"])
@@ -51,7 +53,7 @@ def all_parsers(parser):
 
 def test_new_names_make_no_abbreviation_ambiguous():
     assert parse("worker --con x.json --t tasks.py").cluster == "x.json"
-    for parser in all_parsers(build_parser()):
+    for parser in all_parsers(PARSER):
         for abbreviation in ("--c", "--co", "--con", "--t", "--ti"):
             matches = {match[0].dest for match in parser._get_option_tuples(abbreviation)}
             assert not matches & {"patience", "concurrency"}, (parser.prog, abbreviation)

@@ -17,6 +17,8 @@ from glassraft.errors import BadArgument
 from glassraft.jobqueue.validators import decode_cli_argument
 from glassraft.util.console import quote_command
 
+PARSER = build_parser()
+
 Customer = NewType("Customer", int)
 
 
@@ -46,7 +48,7 @@ def test_arguments_are_decoded_as_utf8_and_invalid_bytes_are_rejected() -> None:
     assert decode_cli_argument("Grüße") == "Grüße"
     assert decode_cli_argument(os.fsdecode("Grüße".encode())) == "Grüße"
     with pytest.raises(BadArgument, match=r"'\\udcff' is not valid UTF-8"):
-        build_parser().parse_args(["submit", "show", "\udcff"])
+        PARSER.parse_args(["submit", "show", "\udcff"])
 
 
 @pytest.mark.parametrize(
@@ -188,7 +190,7 @@ def test_argument_with_wrong_type_or_invalid_json_is_rejected(text: str, annotat
     ],
 )
 def test_options_can_be_mixed_with_positional_arguments(line: str, wanted: dict[str, Any]) -> None:
-    options = vars(build_parser().parse_args(line.split()))
+    options = vars(PARSER.parse_args(line.split()))
     assert {name: options[name] for name in wanted} == wanted
 
 
@@ -205,7 +207,7 @@ def test_options_can_be_mixed_with_positional_arguments(line: str, wanted: dict[
 )
 def test_queues_option_parses_lists_quotes_and_weights(line: list[str], queues: object) -> None:
     given = [f"--queues={each}" for each in line]
-    assert parse_queues_option(build_parser().parse_args(["worker", *given]).queues) == queues
+    assert parse_queues_option(PARSER.parse_args(["worker", *given]).queues) == queues
 
 
 @pytest.mark.parametrize("text", ["a=3,b", "a=3,a=1", "a=3,b=x"])
@@ -227,7 +229,7 @@ def test_unknown_or_missing_arguments_are_reported(
     line: str, complaint: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
     with pytest.raises(SystemExit, match="2"):
-        build_parser().parse_args(line.split())
+        PARSER.parse_args(line.split())
     assert complaint in capsys.readouterr().err
 
 
@@ -256,5 +258,5 @@ def test_misplaced_argument_error_suggests_correct_usage(
 
 
 def test_global_options_are_accepted_before_and_after_command() -> None:
-    options = build_parser().parse_args(["--config", "list", "--patience=5", "list", "--json"])
+    options = PARSER.parse_args(["--config", "list", "--patience=5", "list", "--json"])
     assert (options.cluster, options.patience, options.json) == ("list", 5, True)

@@ -1,5 +1,6 @@
 """Simulations in which workers support different tasks: no job may starve while a worker could run it."""
 
+from collections.abc import Iterator
 from itertools import islice
 from unittest.mock import patch
 
@@ -9,8 +10,11 @@ from glassraft.jobqueue.machine.dispatch import worker_task_matching
 from glassraft.jobqueue.machine.dispatch.worker_task_matching import ClaimableJobFinder
 from glassraft.simulation.single_run import draw_run_inputs, simulate
 
-SPECIALISED_SEEDS = [seed for seed in range(1, 400) if draw_run_inputs(seed).settings.specialised_workers]
 EXPECTED_PROPERTIES = ("No job starves while a suitable worker is idle", "Every job is finished")
+
+
+def iter_specialised_seeds() -> Iterator[int]:
+    return (seed for seed in range(1, 400) if draw_run_inputs(seed).settings.specialised_workers)
 
 
 @pytest.mark.thorough
@@ -21,7 +25,7 @@ def test_specialised_workers_finish_all_jobs() -> None:
         patch.object(worker_task_matching, "MAX_ROWS_PER_TASK_SCAN", 3),
         patch.object(worker_task_matching, "MIN_ROWS_SCANNED_TO_SAVE_CURSOR", 1),
     ):
-        for seed in SPECIALISED_SEEDS[:12]:
+        for seed in islice(iter_specialised_seeds(), 12):
             result = simulate(seed)
             assert result.failure is None, f"seed {seed} fails {result.failure}"
             left_to_others += result.coverage["left_to_others"]
@@ -36,6 +40,6 @@ def test_leader_that_skips_newly_ready_jobs_is_detected() -> None:
         patch.object(worker_task_matching, "MIN_ROWS_SCANNED_TO_SAVE_CURSOR", 1),
         patch.object(ClaimableJobFinder, "_add_ready_jobs_to_scan_cursors", lambda self: None),
     ):
-        failures = (simulate(seed).failure for seed in SPECIALISED_SEEDS)
+        failures = (simulate(seed).failure for seed in iter_specialised_seeds())
         found = next(islice((failure for failure in failures if failure is not None), 1))
     assert found.property in EXPECTED_PROPERTIES

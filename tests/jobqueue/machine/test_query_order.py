@@ -42,7 +42,10 @@ def literal_value(node: ast.expr) -> str:
 def find_queries() -> Iterator[tuple[str, str]]:
     """Yield the source location and the SQL of each query."""
     for path in sorted(SOURCE_DIRECTORY.rglob("*.py")):
-        tree = ast.parse(path.read_text(encoding="utf-8"))
+        source = path.read_text(encoding="utf-8")
+        if "SELECT" not in source:
+            continue
+        tree = ast.parse(source)
         parts = {id(part) for each in ast.walk(tree) if isinstance(each, ast.JoinedStr) for part in each.values}
         for node in ast.walk(tree):
             if isinstance(node, ast.Constant | ast.JoinedStr) and id(node) not in parts:
