@@ -18,6 +18,7 @@ from glassraft.tasks import hooks, registry
 from tests.support import missing_packages
 from tests.support.live_cluster import Cluster, PortAllocator, write_config
 from tests.support.requirements import import_tkinter_or_skip
+from tests.support.sampling import mark_unsampled_cases
 
 # pytest shows the values of a failed assertion in a support module only if the module is registered.
 pytest.register_assert_rewrite(
@@ -94,6 +95,11 @@ def pytest_collection() -> Generator[None, object, object]:
         return (yield)
     finally:
         gc.enable()
+
+
+@pytest.hookimpl(tryfirst=True)  # pytest applies `-m` in the same hook.
+def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
+    mark_unsampled_cases(items)
 
 
 def pytest_collection_finish(session: pytest.Session) -> None:

@@ -17,6 +17,8 @@ from tests import __main__ as runner
 
 TEST_DIRECTORIES = ("tests/client", "tests/tasks", "tests/worker")
 PACKAGES = ("pytest", "pytest-timeout", "hypothesis", "pydantic")
+SELECTION = "(not thorough or sampled) and not lengthy"
+"""The default tests, with all their cases."""
 PROBE = "import ensurepip, sqlite3, ssl, sys, venv; print(*sys.version_info[:3])"
 """A program that prints the version, and fails in a Python that lacks a module for the tests."""
 
@@ -42,7 +44,7 @@ def main() -> int:
         except runner.SetupError as error:
             print(f"tests: {error}", file=sys.stderr)
             return runner.EXIT_SETUP_FAILED
-        command = [python, "-m", "pytest", *list_asyncio_test_files()]
+        command = [python, "-m", "pytest", "-m", SELECTION, *list_asyncio_test_files()]
         return subprocess.call(command, cwd=runner.ROOT, env=runner.pytest_environment())
 
 

@@ -39,6 +39,7 @@ def tls_dir(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return directory
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("cluster", ["a" * 100, "任务队列 " * 20, "Zürich", "/", " "])
 def test_any_cluster_name_yields_verifiable_certificate(cluster: str, tmp_path: Path) -> None:
     """A common name is limited to 64 characters, and Python 3.13 rejects a certificate whose name is empty."""
@@ -117,6 +118,7 @@ def test_concurrent_small_and_large_calls_succeed_over_tls(server: RpcServer, tl
     assert results == [True] * 12
 
 
+@pytest.mark.thorough
 def test_one_thread_sends_while_another_receives(server: RpcServer, tls_dir: Path) -> None:
     """With the standard library's `SSLSocket`, this can hang forever (CPython issue 137583)."""
     connection = Connection(

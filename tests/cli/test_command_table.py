@@ -36,6 +36,7 @@ def test_help_lists_each_command_once_under_its_heading(monkeypatch: pytest.Monk
     assert listed == [(heading, command) for heading, _, names in COMMAND_TABLE for command in names]
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("arguments", ["queues --help", "--config worker --json queues --help"])
 def test_only_the_chosen_command_is_imported(arguments: str) -> None:
     program = "import atexit, sys, glassraft.cli; atexit.register(lambda: print(*sys.modules)); glassraft.cli.main()"

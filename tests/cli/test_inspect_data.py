@@ -105,6 +105,7 @@ def test_temporary_copy_is_deleted(call: Call, tmp_path: Path, monkeypatch: pyte
     assert "set the environment variable TMPDIR" in call("inspect", tmp_path / "data").err
 
 
+@pytest.mark.thorough
 def test_most_up_to_date_log_is_chosen_among_undamaged_nodes(call: Call, tmp_path: Path) -> None:
     config = write_config(tmp_path, [7401, 7402, 7403])
     for id, count in ((1, 10), (2, 20), (3, 30)):
@@ -162,6 +163,7 @@ def test_export_stops_applying_at_damaged_log_entry(call: Call, tmp_path: Path) 
     assert "log entry 25 does not match its checksum" in result.err
 
 
+@pytest.mark.thorough
 def test_export_finds_jobs_on_both_sides_of_zeroed_page(call: Call, tmp_path: Path) -> None:
     make_node(tmp_path, logged=500, applied=500, compacted=500)
     path = tmp_path / "node-1.queue.db"

@@ -23,6 +23,7 @@ def name_of(job, cluster_id=CLUSTER_ID):
     return shorten_job_id(job, ReplayedNode(1, log=[[1, 99, 1]], cluster_id=cluster_id))
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("command", ["show", "wait", "result"])
 def test_reading_command_prints_the_same_for_name_and_id(queue, run, command):
     jobs = queue.submit_many([("pi", [number]) for number in range(11)])

@@ -116,6 +116,7 @@ def test_flags_supply_the_options_that_an_export_lacks(submit: Submit, run: Run,
     assert warnings == "warning: --queue has no effect, because the file's own values take precedence"
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("is_cancelled", [False, True])
 @pytest.mark.parametrize("option", ["at", "delay"])
 def test_copy_keeps_its_dependencies_and_start(

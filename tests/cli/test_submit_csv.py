@@ -91,6 +91,7 @@ SAME_JOBS = {
 }
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("form", SAME_JOBS)
 def test_each_form_gives_the_same_jobs(form: str, submit: Submit, queue: JobQueue) -> None:
     assert submit(SAME_JOBS[form], "csv_invoice")[0] == 0
@@ -279,6 +280,7 @@ def test_example_in_the_manual(submit: Submit, queue: JobQueue) -> None:
     assert arguments(queue)[0] == {"customer": "Müller", "amount": 1234.5, "postcode": "01067"}
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("cells", "last"),
     [
@@ -343,6 +345,7 @@ def test_option_column_that_could_be_data_causes_a_warning(
     assert (status, output.count("key=arg.key"), len(submitted(queue))) == (0, warnings, jobs)
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize("column", ["copies", "at", "delay", "task", "tags", "kwargs", "{0}"])
 def test_long_cell_or_heading_is_quoted_briefly(column: str, submit: Submit) -> None:
     status, output = submit(f"customer,amount,{column}\nA,1,{{0}}".format("1" * 50_000 + "!"), "csv_invoice")
@@ -360,6 +363,7 @@ def test_size_limit_applies_to_each_row(
     assert "a.csv:43: the row has more than 50 characters" in submit(rows.encode(encoding), "csv_untyped")[1]
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("form", [b"task,value\ncsv_untyped,%s", b'\n{"task": "csv_untyped", "args": ["%s"]}'])
 def test_huge_value_is_rejected_without_being_copied(form: bytes, submit: Submit) -> None:
     contents = form % (b"x" * 20_000_000)

@@ -29,6 +29,7 @@ def test_worker_logger_is_reenabled_after_task_module_configures_logging(monkeyp
     assert not LOGGER.disabled
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("is_journal", [True, False])
 def test_each_line_has_a_priority_in_the_journal(tmp_path: Path, is_journal: bool) -> None:
     source = """

@@ -43,6 +43,7 @@ NESTED: dict[str, Callable[[Any], object]] = {
 }
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("shape", NESTED)
 def test_error_for_nested_workflow_names_every_submitted_job(queue: JobQueue, step: Any, shape: str) -> None:
     with pytest.raises(BadArgument, match=r"already submitted.*after=") as raised:

@@ -115,6 +115,7 @@ def test_map_keeps_its_results_for_a_delayed_summary(queue: JobQueue, clock: Man
     assert queue.list(task="map_part")["jobs"] == []
 
 
+@pytest.mark.thorough
 def test_retry_of_more_ids_than_fit_in_one_command_begins_with_the_oldest() -> None:
     with JobQueue.embedded() as queue:
         first = queue.submit("first")

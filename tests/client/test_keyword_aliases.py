@@ -36,6 +36,7 @@ def test_wait_and_result_accept_a_timeout(queue, caller, args, kwargs):
         caller(queue, "result", job, *args, **kwargs)
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("keyword", ["full", "whole"])
 @pytest.mark.parametrize("value", [True, False])
 def test_list_returns_details_only_if_asked(queue, caller, keyword, value):

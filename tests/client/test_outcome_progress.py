@@ -58,6 +58,7 @@ def send_with_claim(queue: JobQueue, outcomes: list[Outcome]) -> None:
     assert queue.take("w", start=True, **options_for_take(queue, outcomes)).completed
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize("is_old", [False, True])
 @pytest.mark.parametrize(
     ("state", "send"), [*((state, send_outcomes) for state in OUTCOMES), ("succeeded", send_with_claim)]

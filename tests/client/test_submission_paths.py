@@ -173,6 +173,7 @@ def describe(details):
     return {name: repr(details[name]) for name in ("args", "kwargs", *options)}
 
 
+@pytest.mark.sampled(9)
 @pytest.mark.parametrize(
     ("path", "make_row"), [*product(ENCODING_PATHS, [dict, Counter]), *product(SPEC_PATHS | ASYNC_PATHS, [dict])]
 )

@@ -268,11 +268,15 @@ def check_seeds(seeds: Iterable[int]) -> Counter[str]:
     return situations
 
 
-def seed_sets(default: Iterable[int]) -> list[object]:
-    """Return the seeds of the default tests, and 1,000 seeds in parts for `-m lengthy`."""
+def seed_sets(thorough: Iterable[int]) -> list[object]:
+    """Return the seeds of the thorough tests, and 1,000 seeds in parts for `-m lengthy`."""
     starts = range(0, 1000, 100)
     parts = [pytest.param(range(start, start + 100), id=f"from-{start}", marks=pytest.mark.lengthy) for start in starts]
-    return [pytest.param(default, id="default"), *parts]
+    return [pytest.param(thorough, id="few", marks=pytest.mark.thorough), *parts]
+
+
+def test_one_random_workflow_keeps_every_promise() -> None:
+    assert check_seeds([0]).total() > 0
 
 
 @pytest.mark.parametrize("seeds", seed_sets(range(16)))

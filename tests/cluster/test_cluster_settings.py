@@ -11,6 +11,7 @@ from glassraft.jobqueue.machine.state_machine_versions import LATEST_STATE_MACHI
 from tests.conftest import MakeCluster
 
 
+@pytest.mark.thorough
 def test_payload_limit_follows_cluster_setting(make_cluster: MakeCluster) -> None:
     cluster = make_cluster(1)
     with JobQueue(str(cluster.config.path)) as queue:

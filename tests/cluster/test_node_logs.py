@@ -30,6 +30,7 @@ def test_logs_tell_of_a_job_and_a_failover_and_the_trace_has_no_gap(make_config)
     LogPrinter(config.folders.logs, LogFilter(), io.StringIO(), pytest.fail).print_existing()
 
 
+@pytest.mark.thorough
 def test_node_writes_no_log_without_log_events(make_config):
     config = make_config(1, log_events=False)
     with closing(Cluster(config)) as cluster:

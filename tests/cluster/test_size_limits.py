@@ -94,6 +94,7 @@ def test_submissions_over_max_bytes_are_rejected_until_purge(make_cluster: MakeC
         assert eventually(lambda: queue.submit("t"))
 
 
+@pytest.mark.thorough
 def test_embedded_queue_enforces_max_bytes() -> None:
     with JobQueue.embedded() as queue:
         assert len(fill_to_limit(queue)) >= 4

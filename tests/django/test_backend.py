@@ -62,6 +62,7 @@ print([tasks.read_cents.get_result(id).return_value for id in sys.argv[1:]])
 """
 
 
+@pytest.mark.thorough
 def test_every_submission_path_captures_its_arguments(tmp_path: Path) -> None:
     process = run([*MANAGE, "test", "submission_path_cases"], tmp_path, project_environment())
     assert process.returncode == 0, process.stderr

@@ -65,6 +65,7 @@ def unverified_at_open(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(storage_queue_file, "MAX_BYTES_VERIFIED_AT_STARTUP", 0)
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("text", [b"account-1000", b"SQLite format", b"GLRF", b"embedded", b"CREATE TABLE"])
 def test_damaged_file_never_opens(file: Path, text: bytes) -> None:
     flip_bit(file, file.read_bytes()[68:72] if text == b"GLRF" else text)  # the application ID in the header
@@ -207,6 +208,7 @@ def run_sql_in_another_process(file: Path, statement: str) -> None:
 SIDE_FILES = ("-wal", "-count", "-checksums")
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("lost", [each for count in (1, 2, 3) for each in combinations(SIDE_FILES, count)], ids="".join)
 def test_killed_queue_has_every_job_or_reports_the_loss(file: Path, lost: tuple[str, ...]) -> None:
     killed = copy_while_open(file)
@@ -232,6 +234,7 @@ def test_side_files_may_arrive_after_a_first_attempt_to_open(file: Path) -> None
     assert len(list_accounts(killed)) == 2
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("statement", ["SELECT * FROM jobs", "PRAGMA wal_checkpoint(TRUNCATE)", "VACUUM"])
 def test_killed_queue_opens_after_another_program_has_checkpointed_it(file: Path, statement: str) -> None:
     killed = copy_while_open(file)

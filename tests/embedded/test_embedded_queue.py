@@ -331,6 +331,7 @@ with JobQueue.embedded() as queue:
 """
 
 
+@pytest.mark.thorough
 @pytest.mark.skipif(sys.platform == "win32", reason="Windows lacks the signal that this test uses")
 @pytest.mark.skipif(
     sys.version_info[:2] == (3, 14), reason="an interrupted `with` can leak its lock in Python 3.14 (gh-148874)"

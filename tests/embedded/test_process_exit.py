@@ -55,6 +55,7 @@ def test_script_without_close_leaves_a_closed_file(tmp_path: Path, ending: str) 
     assert count_jobs_in_closed_file(tmp_path) == 1
 
 
+@pytest.mark.thorough
 def test_exit_handler_that_precedes_the_import_can_use_the_queue_and_its_worker(tmp_path: Path) -> None:
     run_silent_script(tmp_path, "atexit.register(lambda: queue.submit(double, 3).result(60))", OPEN_QUEUE, START_WORKER)
     assert count_jobs_in_closed_file(tmp_path) == 3

@@ -43,6 +43,7 @@ def write_config(directory, ports, **more):
     (directory / "config.json").write_text(json.dumps({"nodes": nodes, **SECTIONS, **more}))
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(("options", "nodes"), [([], 5), (["--nodes", "7"], 7)])
 def test_runs_use_and_state_the_settings_of_the_file(runs, tmp_path, capsys, options, nodes):
     write_config(tmp_path, range(7401, 7406))

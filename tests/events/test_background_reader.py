@@ -39,6 +39,7 @@ def test_closing_iterator_stops_reader_process(logs: Path) -> None:
     assert reader.exitcode == 0
 
 
+@pytest.mark.thorough
 def test_read_error_is_raised_in_calling_process(logs: Path) -> None:
     (logs / "node-3.1.jsonl").mkdir()
     with pytest.raises(OSError, match="node-3"):

@@ -40,6 +40,7 @@ def test_replay_gives_the_same_states_and_checks_every_event(directories):
     assert states[0] == states[1]
 
 
+@pytest.mark.sampled(2)
 def test_logs_command_prints_the_same_elections_and_jobs_without_a_warning(directories):
     texts = []
     for directory in directories:
@@ -60,6 +61,7 @@ def test_window_shows_the_same_nodes_as_running_at_the_end(directories):
     assert states[0] == states[1]
 
 
+@pytest.mark.sampled(2)
 def test_messages_that_carry_entries_and_their_replies_are_kept(directories):
     def received_entries(directory):
         events = [event for event in read_all(directory) if event["event"] == "receive"]

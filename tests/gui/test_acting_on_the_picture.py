@@ -27,6 +27,7 @@ def act(viewing):
     viewing.wait(0.5)
 
 
+@pytest.mark.thorough
 def test_action_during_a_replayed_submission_reports_the_commit_for_a_while():
     viewing = watch_submission(0.0)
     wait_until(viewing, lambda: viewing.playback.model.leader.last_index > 1)
@@ -93,6 +94,7 @@ def test_resume_after_a_step_returns_to_the_present(step):
     assert any(viewing.playback.model is viewing.present for _ in viewing.frames(15, FRAME_S))
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("speed", PLAYBACK_SPEEDS[:2])
 def test_resume_after_a_rewind_shows_the_badge_until_it_returns_to_the_present(speed):
     viewing = watch_submission(2.5)

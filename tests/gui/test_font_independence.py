@@ -39,6 +39,7 @@ def test_each_header_action_has_a_button_or_a_menu_item_in_the_smallest_window(m
     assert all(left.region.x1 <= right.region.x0 for left, right in combinations(areas, 2))
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("crashed", ["n5", "n1 n2 n3"], ids=["quorum", "no quorum"])
 def test_submit_button_is_visible_in_the_smallest_window(measure: TextWidthFunction, crashed: str) -> None:
     box = layout.layout_panels(*layout.MIN_WINDOW_SIZE, 5)["header"]
@@ -49,6 +50,7 @@ def test_submit_button_is_visible_in_the_smallest_window(measure: TextWidthFunct
     assert ("key", "s") in [area.target for area in header.draw(context).clickable_areas]
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("size", [layout.MIN_WINDOW_SIZE, layout.DEFAULT_WINDOW_SIZE], ids=["smallest", "default"])
 def test_click_on_a_held_message_selects_it_on_a_crowded_link(
     measure: TextWidthFunction, size: tuple[int, int]

@@ -143,6 +143,7 @@ def write_random_script(random: Random) -> list[str]:
     return script
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("seed", mostly_thorough(range(200), 0, 1, 2))
 def test_random_run_with_skip_back_and_rewind(seed, surface):
     random = Random(seed)

@@ -92,6 +92,7 @@ def test_catalog_is_empty_without_lessons_directory(tmp_path: Path) -> None:
     assert read_chapters(tmp_path) == {}
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize(
     "lesson", read_chapters(ROOT)[BROKEN_RULES_CHAPTER_TITLE], ids=lambda lesson: f"{lesson.file.stem}-{lesson.part}"
 )

@@ -68,6 +68,7 @@ def read_texts(context: RenderContext, prefix: str = "row 1 ") -> list[str]:
     return [shape.text for shape in shapes if isinstance(shape, Text) and shape.key.startswith(prefix)]
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("shows_details", [False, True])
 @pytest.mark.parametrize("name", mostly_thorough(SIMULATED, "19_the_poisoned_job"))
 def test_cells_keep_their_size_and_format_within_a_part(open_lesson, name: str, shows_details: bool) -> None:
@@ -82,6 +83,7 @@ def test_cells_keep_their_size_and_format_within_a_part(open_lesson, name: str, 
     assert {part: formats for part, formats in formats_by_part.items() if len(formats) > 1} == {}
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("shows_details", [False, True])
 def test_lesson_about_jobs_keeps_their_names_after_many_bookkeeping_entries(open_lesson, write_lesson, shows_details):
     parts = write_lesson("submit c1 n1 paint\ntake w1 n1", "extend w1 n1\n" * 30, "complete w1 n1")

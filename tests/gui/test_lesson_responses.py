@@ -45,6 +45,7 @@ def read_panel(window: SimulatedLessonWindow, name: str) -> str:
     return " ".join(shape.text for shape in window.panels.display_lists[name].shapes if isinstance(shape, Text))
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize(
     ("lesson", "step", "words"),
     [
@@ -78,6 +79,7 @@ def test_crash_of_a_node_does_not_mark_a_worker_with_its_name() -> None:
         assert playground.current.process_states[2] != "running"
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(("step", "job_count"), [(3, 2), (5, 1), (7, 2)])
 def test_queue_shows_whether_a_retry_has_added_a_job(answer_step: AnswerStep, step: int, job_count: int) -> None:
     assert read_panel(answer_step(17, step), "queue").count("pay") == job_count
@@ -89,6 +91,7 @@ def test_queue_shows_that_a_poison_job_is_dead(answer_step: AnswerStep) -> None:
     assert "job poison · dead" in " ".join(describe_picture(window))
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize(("lesson", "step"), [(3, 2), (7, 2), (17, 9), (86, 2)])
 def test_queue_is_hidden_if_the_picture_already_shows_the_jobs(answer_step: AnswerStep, lesson: int, step: int) -> None:
     assert "queue" not in answer_step(lesson, step).panels.boxes

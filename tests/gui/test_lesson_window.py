@@ -66,6 +66,7 @@ def test_invalid_step_shows_error_and_does_not_advance(lesson_driver: WindowDriv
     assert (runner.step_index, runner.has_step_run) == (runner.step_count - 1, False)
 
 
+@pytest.mark.thorough
 @on_tk
 def test_answer_letter_needs_shift_for_its_other_action(lesson_driver: WindowDriver) -> None:
     window, runner = lesson_driver.window, lesson_driver.window.guide
@@ -86,6 +87,7 @@ def test_deliver_button_does_not_advance_the_lesson(lesson_driver: WindowDriver)
     assert not window.guide.has_step_run
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("use_mouse", [False, True])
 @on_tk
 def test_closing_a_finished_lesson_causes_no_tcl_error(lesson_driver: WindowDriver, use_mouse: bool) -> None:

@@ -76,6 +76,7 @@ def is_answer_marked(driver):
     return any(shape.key.endswith(" mark") for shape in driver.window.surface.panels["tabs"].display_list.shapes)
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("is_viewing_past", [False, True])
 def test_answer_appears_when_the_picture_has_reached_the_end_of_its_step(driver, is_viewing_past):
     if is_viewing_past:
@@ -103,6 +104,7 @@ def test_going_back_during_the_slow_motion_returns_to_the_question(driver):
     assert "Show the answer" in panel_texts(driver, "tabs")
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("key", mostly_thorough("kCplxsjA", "k"))
 def test_no_answer_is_marked_after_the_learner_has_changed_the_cluster(driver, key):
     driver.press("3", key)
@@ -112,6 +114,7 @@ def test_no_answer_is_marked_after_the_learner_has_changed_the_cluster(driver, k
     assert LEARNER_INTERFERED_MESSAGE in " ".join(panel_texts(driver, "tabs"))
 
 
+@pytest.mark.thorough
 def test_answer_is_marked_after_opening_a_log_and_after_a_rejected_action(driver, fake_controls, monkeypatch):
     monkeypatch.setattr("glassraft.gui.controllers.node_and_network_actions._open_readable_log", lambda *_: "opened")
     fake_controls.event_log_path(3).touch()

@@ -43,6 +43,7 @@ def read_cells(model, size=SIMPLE_SIZE, **view):
     return cells
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize("size", [SIMPLE_SIZE, DETAILED_SIZE, PHONE_SIZE])
 @pytest.mark.parametrize("ticks", [1, 70, 12_000])
 def test_one_job_can_be_followed_however_long_the_log_is(size, ticks):

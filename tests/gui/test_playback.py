@@ -106,6 +106,7 @@ def test_late_events_are_shown_at_their_own_timestamps(script: EventScript) -> N
     assert texts == ["appends", "becomes", "votes", "sees", "sends", "times"]
 
 
+@pytest.mark.sampled(3)
 def test_seek_restores_messages_in_flight(playback: Playback, script: EventScript) -> None:
     playback.seek(script.start_time + 12.1)
     animations = playback.model.traffic.animations.values()
@@ -134,6 +135,7 @@ def test_stepping_visits_every_sentence_in_both_directions(playback: Playback) -
     assert steps >= len(seen) - 1
 
 
+@pytest.mark.sampled(3)
 def test_major_steps_stop_at_elections_new_leaders_and_kills(playback: Playback) -> None:
     assert playback.event_descriptions()[-1].text == "was killed; its log stays on disk"
     seen = []
@@ -151,6 +153,7 @@ def test_major_steps_stop_at_elections_new_leaders_and_kills(playback: Playback)
     assert playback.event_descriptions()[-1].text == "was killed; its log stays on disk"
 
 
+@pytest.mark.sampled(3)
 def test_step_shows_leader_only_when_vote_replies_arrive(playback: Playback) -> None:
     seen = []
     while "becomes leader of term 4" not in (text := playback.event_descriptions()[-1].text):
@@ -206,6 +209,7 @@ def test_playback_holds_at_remark_for_reading_time(script: EventScript) -> None:
     assert times == [14.1, 14.1, 14.6]
 
 
+@pytest.mark.sampled(3)
 def test_paused_time_is_frozen_while_present_advances(playback: Playback, script: EventScript) -> None:
     playback.toggle_pause()
     timestamp = playback.model.now
@@ -216,6 +220,7 @@ def test_paused_time_is_frozen_while_present_advances(playback: Playback, script
     assert playback.model.now == pytest.approx(script.start_time + 20 - DISPLAY_DELAY_S)
 
 
+@pytest.mark.sampled(3)
 def test_playback_uses_selected_speed_and_ends_at_present(playback: Playback, script: EventScript) -> None:
     playback.seek(script.start_time + 10)
     playback.toggle_pause()

@@ -163,6 +163,7 @@ def test_saving_script_shows_quoted_play_command(driver: PlaygroundDriver, tmp_p
     assert quote_command("python", "visualizer.py", "--play", file) in driver.window.view.notice
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("key", ["i", "w", "n"])
 @on_tk
 def test_window_closes_cleanly_while_dialog_is_open(
@@ -202,6 +203,7 @@ def test_entry_card_shows_holders_and_electors(driver: PlaygroundDriver) -> None
     )
 
 
+@pytest.mark.thorough
 @on_tk
 def test_loss_scenario_is_added_as_branch_and_can_be_stepped_through(driver: PlaygroundDriver) -> None:
     driver.elect(1, 2, 3)

@@ -75,6 +75,7 @@ def test_picture_returns_to_the_present_within_seconds():
     assert viewing.playback.model is viewing.present
 
 
+@pytest.mark.thorough
 def test_job_moves_through_the_queue_and_the_hints_lead_through_the_kill():
     viewing = watch_submission(0.5)
     columns, hints = [], []
@@ -185,6 +186,7 @@ def test_lost_heartbeat_is_marked_where_it_was_lost(script, fault, reach):
     assert is_marked
 
 
+@pytest.mark.sampled(7)
 @pytest.mark.parametrize("count", [1, 3, 4, 5, 7, 9])
 @pytest.mark.parametrize("corner", [(120, 78), (580, 52)])
 @pytest.mark.parametrize("height", [470, 650, 790])

@@ -139,6 +139,7 @@ def find_labels_outside_their_cells(picture):
                 yield f"{text.text!r} extends beyond its cell"
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize("nodes", [3, 5, 7, 9])
 @pytest.mark.parametrize(
     "size", [layout.MIN_SIMPLE_WINDOW_SIZE, HALF_SCREEN, (960, 1040), FULL_HD_AT_200_PERCENT, (1280, 660), LAPTOP]

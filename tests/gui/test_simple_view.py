@@ -151,6 +151,7 @@ def test_lost_quorum_inverts_the_summary(simple_window):
     assert driver.window.theme.button in [shape.fill for shape in shapes if isinstance(shape, Rect)]
 
 
+@pytest.mark.thorough
 def test_pause_moves_no_panel_and_resume_catches_up(simple_window):
     driver, _ = simple_window
     window = driver.window
@@ -518,6 +519,7 @@ def test_cluster_grows_before_the_queue_on_half_a_screen():
     assert layout_running_view((960, 1200), 5)["queue"].height > layout.PREFERRED_QUEUE_HEIGHT
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(("lesson", "is_about_logs"), [(5, True), (7, False), (18, False)])
 def test_logs_have_the_larger_panel_only_in_a_lesson_about_them(open_lesson, lesson, is_about_logs):
     driver = open_lesson(lesson, step=2)

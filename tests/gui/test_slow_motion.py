@@ -139,6 +139,7 @@ def test_real_election_with_pre_vote_is_drawn_in_causal_order_and_the_legend_nam
     assert "PreVote" not in leader_kill[0][0].texts.values()
 
 
+@pytest.mark.thorough
 def test_term_and_log_change_only_when_a_drawn_message_arrives(leader_kill: tuple[list[Frame], int]) -> None:
     frames, winner = leader_kill
     changes = []
@@ -265,6 +266,7 @@ def test_endless_retries_are_not_slowed_but_the_one_that_wins_is() -> None:
     assert first["RequestVote"] < first["vote"] < first["leader"] < first["AppendEntries"]
 
 
+@pytest.mark.thorough
 def test_lag_is_bounded_while_leaders_keep_changing() -> None:
     script = make_script()
     for number in range(60):

@@ -72,6 +72,7 @@ def test_interrupted_steps_yield_to_a_pause_and_do_not_return():
         assert not is_followed(model)
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     "script",
     [
@@ -258,6 +259,7 @@ def test_last_hint_leads_to_the_lessons():
     assert choose_action(replace(context, features=without_logs)) == Action.OPEN_LESSONS
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(("is_held", "action"), [(True, Action.KILL_OR_RESUME), (False, Action.RESUME_PLAYBACK)])
 def test_pause_invites_a_kill_only_while_the_entry_is_held(is_held, action):
     viewing = watch_submission(-1.0, SLOW_RECORDING)

@@ -60,6 +60,7 @@ USES: dict[str, Callable[[QueueDriver, str], object]] = {
 }
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize("statement", ARGUMENT_DAMAGE)
 @pytest.mark.parametrize("use", USES)
 def test_damaged_arguments_are_never_used(queue: QueueDriver, use: str, statement: str) -> None:

@@ -27,6 +27,7 @@ def test_follower_is_blamed_for_a_hint_after_the_rejected_index(check_id, hint):
     assert "shows both" in failure.explanation
 
 
+@pytest.mark.sampled(2)
 @in_both_kinds_of_check
 def test_both_sides_are_shown_if_the_leader_ignores_a_plausible_hint(check_id):
     failure = failure_of(check_id, (BACK_UP, "old_next_index"))
@@ -35,6 +36,7 @@ def test_both_sides_are_shown_if_the_leader_ignores_a_plausible_hint(check_id):
     assert "conflict_index=self.first_index_of" in failure.trace[-3]
 
 
+@pytest.mark.sampled(2)
 @in_both_kinds_of_check
 def test_only_the_leader_is_blamed_if_there_is_no_hint(check_id):
     failure = failure_of(check_id, (BACK_UP, "old_next_index"), (HINT, "0"))

@@ -109,6 +109,7 @@ def test_seeds_alone_find_figure_8():
     assert next(filter(None, failures)).rule == Rule.COMMIT_CURRENT_TERM.text
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("check_id", ["safety/seed-1", "snapshots/seed-1", "snapshots/deposed-leader"])
 def test_recording_replays_to_the_nodes_final_state(check_id, tmp_path):
     submission = load_source(SNAPSHOT_REFERENCE if check_id.startswith("snapshots") else REFERENCE)

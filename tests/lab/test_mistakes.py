@@ -21,6 +21,7 @@ def each_mistake(mistakes: list) -> pytest.MarkDecorator:
     return pytest.mark.parametrize("mistake", mistakes, ids=lambda mistake: mistake.description)
 
 
+@pytest.mark.sampled(4)
 @each_mistake(mostly_thorough(DIRECT_MISTAKES, *DIRECT_MISTAKES[::15]))
 def test_first_failing_direct_test_names_the_broken_rule(mistake: Mistake) -> None:
     submission = mistake.load()

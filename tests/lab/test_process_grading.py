@@ -75,6 +75,7 @@ def test_run_may_take_longer_than_the_watchdog_if_its_handlers_return(write):
     assert grade_file(write(slow), checks=[CHECK], watchdog_s=3).failures == []
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     "accident", ["os._exit(9)", pytest.param("__import__('time').sleep(1000)", marks=pytest.mark.thorough)]
 )

@@ -148,6 +148,7 @@ def test_reply_to_a_stale_snapshot_deposes_the_leader(play):
     assert model_of(playground).node(1).role == "follower"
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("changes", "script", "expected"),
     [

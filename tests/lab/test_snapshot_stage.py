@@ -85,6 +85,7 @@ def test_misuse_of_the_log_is_explained(new_log, message):
 SAVE_ONLY_SNAPSHOT = "log = self.log; self.log = Log(log.snapshot); self.persist(); self.log = log"
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize(
     ("check", "handler", "side_effect", "rule"),
     [

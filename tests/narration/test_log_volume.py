@@ -70,6 +70,7 @@ def space_randomly(per_s, end):
     return takewhile(lambda now: now < end, accumulate(generator.expovariate(per_s) for _ in count()))
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("role", ["leader", "follower"])
 @pytest.mark.parametrize("load", STEPS_BY_LOAD)
 @pytest.mark.parametrize("per_s", mostly_thorough([2.5, 5, 20, 200, 2000], 2.5, 20))

@@ -94,6 +94,7 @@ def test_summary_is_written_if_no_event_follows_as_in_a_cluster_of_one(node):
     assert read_messages(node.path)[-1] == "applies entries 62 to 100: 39 jobs submitted"
 
 
+@pytest.mark.thorough
 def test_two_jobs_per_second_are_named_at_once_through_their_retries(node):
     retry = [("ready", "running", "taken"), ("running", "scheduled", "failed"), ("scheduled", "ready", "came_due")]
     for _ in range(150):

@@ -20,6 +20,7 @@ pathlib.Path.read_bytes = read_on_main_thread
 """
 
 
+@pytest.mark.thorough
 def test_ping_reads_no_source_file(
     config: Config, run_node: RunNode, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

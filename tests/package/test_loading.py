@@ -20,6 +20,7 @@ def run_as_old_python(code: str, *arguments: str) -> subprocess.CompletedProcess
     return subprocess.run(command, cwd=ROOT, capture_output=True, text=True, timeout=60)
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize("program", [*(script.removesuffix(".py") for script in SCRIPTS), *MODULES])
 def test_entry_point_reports_old_python_in_one_line(program: str) -> None:
     process = run_as_old_python("runpy.run_module(sys.argv[0], run_name='__main__')", program, "--help")

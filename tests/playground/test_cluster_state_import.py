@@ -79,6 +79,7 @@ def test_imported_cluster_elects_leader_and_commits() -> None:
     after.close()
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("dead", [(), ("crash n1",), ("crash n2 n3",)])
 def test_loss_scenario_loses_entry_of_imported_pre_vote_cluster(dead: Sequence[str]) -> None:
     """The original cluster uses pre-vote, which the playground turns off."""

@@ -139,6 +139,7 @@ def test_single_server_elects_itself() -> None:
     assert (node.server.role, node.server.current_term) == ("leader", 1)
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("size", [1, 2, 3, 4, 5, 7])
 def test_cluster_agrees_on_one_leader(size: int) -> None:
     assert agreed_leader_id(run_scenario(f"cluster {size} {SCENARIO_OPTIONS}", "run 5"))

@@ -45,6 +45,7 @@ def skew_clock(harness: ReplicaHarness, monkeypatch: pytest.MonkeyPatch, node: i
     monkeypatch.setattr(harness.replica.cluster_clock, "add_sample", add_skewed_sample)
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(("ahead_ms", "side"), [(5_100, "5.1 s ahead of"), (-60_000, "60.0 s behind")])
 def test_clock_skew_over_5_seconds_produces_warning(monkeypatch: pytest.MonkeyPatch, ahead_ms: int, side: str) -> None:
     leader = make_leader()

@@ -88,6 +88,7 @@ def test_stable_leader_appends_only_the_tick_that_expires_the_lease(size):
         assert cluster.operations == ["Noop", "Submit", "Take", "Tick"]
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("seed", [0, 1, *(pytest.param(each, marks=pytest.mark.thorough) for each in range(2, 16))])
 def test_lease_ages_by_the_time_with_a_leader_under_frequent_failovers(seed):
     """The killed leader may restart in time to win the election, and has then forgotten its own reports."""
@@ -129,6 +130,7 @@ def test_lease_does_not_age_while_the_majority_is_down():
         assert not cluster.is_job_running
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("also_fails_over", [False, True])
 def test_lease_expires_despite_frequent_restarts_of_all_nodes(also_fails_over):
     """The first restart loses the time since the claim, and each later leader change the time since the last Tick."""

@@ -28,6 +28,7 @@ class HoldingLeader(Leader):
         self.run_once(HoldRequest(self.server.current_term, self.index, False))
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     ("size", "after_s", "copies", "remaining_s"), [(3, 1, 1, 3.2), (5, 1, 1, 1.1), (5, 4, 2, 0.2), (5, 5, 3, 1.2)]
 )

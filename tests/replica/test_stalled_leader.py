@@ -47,6 +47,7 @@ def remaining_lease_s(leader):
     return (leader.queue.machine.next_lease_expiry_ms() - leader.clock.wall_ms()) / 1000
 
 
+@pytest.mark.sampled(4)
 @for_each_size
 @pytest.mark.parametrize(("pause_s", "aged_s"), [(4.9, 4.9), (5.2, 1.0), (3_600.0, 1.0)])
 def test_long_pause_ages_a_lease_by_a_second_and_a_short_one_fully(size, pause_s, aged_s):
@@ -69,6 +70,7 @@ def test_disk_that_stalls_during_the_claim_costs_no_lease(size, stall_count):
     assert leader.replica.now_ms() == pytest.approx(leader.clock.wall_ms(), abs=10)
 
 
+@pytest.mark.sampled(4)
 @for_each_size
 @pytest.mark.parametrize(("save_s", "bound_s"), [(2.0, LEASE_S + 5.0), (4.5, LEASE_S + 10.0), (6.0, 7 * LEASE_S)])
 def test_leader_whose_disk_is_always_slow_expires_a_lease(size, save_s, bound_s):

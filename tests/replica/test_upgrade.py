@@ -105,6 +105,7 @@ def test_version_is_not_raised_while_one_member_is_outdated(world: RandomWorld) 
     assert versions(world) == {LATEST_STATE_MACHINE_VERSION}
 
 
+@pytest.mark.thorough
 def test_version_is_not_raised_while_one_member_is_down(world: RandomWorld) -> None:
     world.nodes[3].stop(power=False)
     for id in (1, 2):

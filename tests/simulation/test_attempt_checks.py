@@ -24,6 +24,7 @@ from tests.simulation.checked_queue import CheckedQueue
 MAX_SEEDS = 100
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize(("max_attempts", "failures"), [(1, 0), (2, 0), (2, 1)])
 @pytest.mark.parametrize("is_suspect", [False, True])
 @pytest.mark.parametrize("start", [False, True])

@@ -49,6 +49,7 @@ def search_after_edit(tmp_path_factory):
     return search
 
 
+@pytest.mark.thorough
 def test_follower_that_does_not_cap_leader_commit_is_found(search_after_edit):
     done = search_after_edit(UNCAPPED_COMMIT, "")
     assert done.returncode == 1

@@ -16,6 +16,7 @@ def run_after_scenario(line, statements):
     return run.stdout.split()
 
 
+@pytest.mark.thorough
 def test_scenario_loads_no_actors_faults_or_mutants():
     modules = set(run_after_scenario("cluster 3 leader=n1", "import sys; print(*sys.modules)"))
     assert "glassraft.simulation.world" in modules

@@ -195,6 +195,7 @@ EXPECTED_LINES: dict[int, list[list[str]]] = {
 """Lines that each part of a lesson must print, by lesson number."""
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize(("number", "ends"), EXPECTED_LINES.items(), ids=lambda value: str(value)[:2])
 def test_lesson_prints_expected_lines(number: int, ends: list[list[str]]) -> None:
     parts = [[line for block in blocks for line in block.outcome] for blocks in run_lesson(number)]

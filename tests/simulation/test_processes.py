@@ -4,6 +4,8 @@ import os
 import subprocess
 import sys
 
+import pytest
+
 SCRIPT = """
 import os, time
 from glassraft.simulation.multi_seed_runner import open_process_pool
@@ -14,6 +16,7 @@ if __name__ == "__main__":
 """
 
 
+@pytest.mark.thorough
 def test_pool_worker_exits_if_parent_is_killed(tmp_path) -> None:
     (tmp_path / "script.py").write_text(SCRIPT)
     environment = os.environ | {"PYTHONPATH": os.getcwd()}

@@ -39,6 +39,7 @@ MAX_SEEDS = 200
 PROGRESS = "No slot stays free while a job waits"
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("seed", mostly_thorough(range(8), 0, 1))
 def test_every_property_holds(seed: int) -> None:
     summary = simulate_seed_batch([seed], real_workers=True)

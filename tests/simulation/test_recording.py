@@ -10,6 +10,7 @@ from glassraft.simulation.single_run import simulate
 from glassraft.simulation.world.node import Node
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("seed", [5, 11])
 def test_event_files_match_schema_and_replay_to_final_state(
     tmp_path: Path, seed: int, monkeypatch: pytest.MonkeyPatch

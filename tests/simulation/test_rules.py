@@ -35,6 +35,7 @@ def test_every_mutant_has_script() -> None:
     assert {path.stem for path in BROKEN_RULE_LESSONS_PATH.glob("*.txt")} == set(MUTANTS)
 
 
+@pytest.mark.sampled(6)
 @pytest.mark.parametrize("name", MUTANTS)
 def test_script_violates_its_property_only_with_broken_rule(name: str) -> None:
     text = load_script(name)

@@ -265,6 +265,7 @@ CRASH_SCENARIOS = {
 }
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("effect", CRASH_POINTS)
 def test_node_crashes_and_recovers_at_every_crash_point(effect: str) -> None:
     lines = [line.format(effect) for line in CRASH_SCENARIOS[effect]]

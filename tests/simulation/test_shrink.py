@@ -35,6 +35,7 @@ def test_shrink_removes_all_faults_if_failure_needs_none() -> None:
     assert shrunk.failure.property == "Only committed entries are applied"
 
 
+@pytest.mark.thorough
 def test_shrink_keeps_faults_that_failure_needs() -> None:
     case = find_failing_case("vote-forgotten-at-a-crash")
     shrunk = shrink(case, max_runs=60)

@@ -59,6 +59,7 @@ def test_lost_jobs_are_read_aloud_in_the_language_of_the_lesson():
         assert visitor.page.last("picture_text")["language"] == "de"
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(("step", "colours"), [(5, ["violation_colour"] * 2), (8, ["success"])])
 def test_double_payment_and_its_cure_differ_in_the_number_and_colour_of_busy_workers(step, colours):
     with visit(f"lesson=86&step={step}&result") as visitor:
@@ -79,6 +80,7 @@ def test_animation_of_the_double_payment_never_claims_that_the_job_runs_once():
         assert "pay runs once" not in last_lines
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(("leave", "come_back"), [("z", "z"), ("2k", " ")], ids=["details", "experiment"])
 def test_usual_picture_is_shown_while_the_learner_explores(leave, come_back):
     with visit("lesson=86&step=3") as visitor:
@@ -102,6 +104,7 @@ def test_drag_in_the_picture_does_not_partition_the_hidden_ring():
         assert window.view.lasso == [(1, 1)]
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("step", [5, 8])
 def test_partition_is_shown_before_the_question_about_it(step):
     with visit(f"lesson=86&step={step}") as visitor:

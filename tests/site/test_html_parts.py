@@ -186,6 +186,7 @@ def test_language_is_declared_for_the_contents_and_the_lesson(visit):
     assert (page.lesson["language"], page.lesson["back_label"], page.contents) == ("de", "Zurück", None)
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize("name", ["rules", "paper", "glossary", "plan"])
 def test_each_page_of_the_course_is_html(visit, name):
     page = visit("lessons")
@@ -194,6 +195,7 @@ def test_each_page_of_the_course_is_html(visit, name):
     assert all(group["rows"] or group["description"] for group in page.contents["groups"])
 
 
+@pytest.mark.thorough
 def test_search_follows_the_field(visit):
     page = visit("lessons")
     page.send("contents_search", query="<marquee>")
@@ -222,6 +224,7 @@ def test_teaching_plan_has_the_numbers_of_the_cards(visit):
     ]
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(("language", "text"), [("English", "Lesson 9 shows why"), ("Deutsch", "Lektion 9 zeigt")])
 def test_reference_to_another_lesson_has_the_number_of_its_card(visit, language, text):
     assert text in visit(f"lesson=1&step=5&result&lang={language}").lesson["explanation"]
@@ -233,6 +236,7 @@ def test_released_link_selects_the_same_answer(visit):
     assert [answer["letter"] for answer in answers] == ["A", "B", "C"]
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("rule", ["votes-twice", "half-is-a-majority", "votes-counted-twice"])
 def test_both_clusters_of_a_broken_rule_fit_above_the_text_on_a_phone(visit, rule):
     page = visit(f"rule={rule}", (390, 544))  # The space above the text on a screen of 390 x 844.
@@ -253,6 +257,7 @@ def test_broken_rule_has_its_commentary_as_html(visit):
     assert page.last("picture_text")["lines"][0] == "With the rule broken:"
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("reduced_motion", [False, True])
 def test_open_comparison_follows_a_change_of_reduced_motion(visit, reduced_motion):
     page = visit("rules", reduced_motion=not reduced_motion)

@@ -197,6 +197,7 @@ def test_submitted_job_gets_a_response_and_runs_until_it_succeeds():
         assert "job 2: succeeded" in landing.read()
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(("copies", "survives"), [(1, False), (3, True)])
 def test_kill_acts_on_the_copies_that_are_shown_and_the_job_runs_once(copies, survives):
     with open_landing() as landing:

@@ -12,6 +12,7 @@ def test_lesson_resumes_from_a_desktop_progress_file():
         assert visitor.fragment == "lesson=6&step=3"
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize(
     ("saved", "text"),
     [

@@ -53,6 +53,7 @@ def test_address_survives_what_mail_programs_do_to_it(fragment):
     assert parse_address(fragment) == Address("lesson", "6", step=2)
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     ("typed", "fragment"), [("lesson=6&step=2&answer=B", "lesson=6&step=2&answer=b"), (f"{ELECTION}.txt", ELECTION)]
 )
@@ -219,6 +220,7 @@ def test_reloading_the_result_of_a_question_leaves_it_out_of_the_score():
         assert visitor.window.guide.score == (0, visitor.window.guide.question_count - 1)
 
 
+@pytest.mark.thorough
 def test_game_saves_its_best_score_and_its_link_holds_the_moves():
     with visit("lessons") as visitor:
         visitor.navigate("game", 3)
@@ -289,6 +291,7 @@ def test_lesson_on_real_processes_gives_its_command():
         assert visitor.message.endswith("--lesson 3")
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("published", "current"),
     [

@@ -60,6 +60,7 @@ def files(new_node):
     return opened
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("how", ["stopped", "killed"])
 def test_node_has_its_whole_log_or_knows_otherwise_whichever_side_files_are_lost(new_node, files, how):
     end(files, how)
@@ -144,6 +145,7 @@ def test_either_main_file_names_the_newest_members(node_dir, survivor):
 # Other programs
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize("how", ["stopped", "killed"])
 @pytest.mark.parametrize("statement", [*MAINTENANCE, "PRAGMA wal_checkpoint(TRUNCATE)"])
 def test_maintenance_of_raft_file_changes_nothing(new_node, files, how, statement):
@@ -152,6 +154,7 @@ def test_maintenance_of_raft_file_changes_nothing(new_node, files, how, statemen
     assert last_index(new_node) == 5
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("statement", MAINTENANCE)
 def test_maintenance_of_stopped_queue_file_changes_nothing(new_node, files, statement):
     for expected in (5, 10):
@@ -162,6 +165,7 @@ def test_maintenance_of_stopped_queue_file_changes_nothing(new_node, files, stat
         write(files)
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize("statement", MAINTENANCE)
 @pytest.mark.parametrize("how", ["killed", "large"])
 def test_maintenance_that_cannot_be_verified_is_named(new_node, files, monkeypatch, how, statement):
@@ -172,6 +176,7 @@ def test_maintenance_that_cannot_be_verified_is_named(new_node, files, monkeypat
         last_index(new_node)
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize("then", ["SELECT 1", "VACUUM", "PRAGMA wal_checkpoint(TRUNCATE)"])
 @pytest.mark.parametrize("how", ["running", "stopped", "killed", "killed afterwards"])
 def test_foreign_write_reaches_no_snapshot(new_node, files, tmp_path, how, then):
@@ -205,6 +210,7 @@ def test_foreign_write_is_not_adopted_by_the_next_commit(new_node, files):
         write(files)
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize("mode", ["PASSIVE", "FULL", "RESTART", "TRUNCATE"])
 def test_checkpoint_between_commit_and_its_verification_is_not_damage(new_node, files, monkeypatch, mode):
     read_new_frames = PageChecksums.read_new_frames

@@ -111,6 +111,7 @@ def test_damage_in_wal_is_detected_when_its_page_is_rewritten(store, path):
         commit(store)
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("place", ["database", "write-ahead log"])
 @pytest.mark.parametrize("source", ["schedule", "on_dead"])
 def test_job_from_damaged_template_is_not_handed_out(store, path, source, place):

@@ -118,6 +118,7 @@ def test_save_is_single_transaction(new_node: NodeDirectory) -> None:
     assert [statement for statement in statements if statement == "COMMIT"] == [statements[-1]]
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("fails_at", ["UPDATE hard_state", "DELETE FROM log", "DELETE FROM terms", "INSERT", "COMMIT"])
 @pytest.mark.parametrize(
     ("error", "raised"),

@@ -35,6 +35,7 @@ def reopen(node_dir, identity=IDENTITY):
     return closing(repair.open_and_repair(node_dir.raft, identity))
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(("compacted", "kind"), [(False, "replay"), (True, "snapshot")])
 @pytest.mark.parametrize("damage", ["flip", "lost"])
 def test_damaged_queue_is_replaced_and_vote_and_log_remain(node_dir, compacted, kind, damage):

@@ -1,4 +1,11 @@
-"""Running a few cases of a parametrized test by default, and the others with the thorough tests."""
+"""Running a few cases of a parametrized test by default, and the others with the thorough tests.
+
+`mostly_thorough` names the default values of one parameter. The marker `sampled` selects cases by their position, which
+suits a table or a product of several parameters.
+"""
+
+from collections import Counter
+from collections.abc import Iterable
 
 import pytest
 
@@ -7,3 +14,15 @@ def mostly_thorough(values, *quick):
     """Return the values as parameters, all of which are marked `thorough` except those in `quick`."""
     assert all(each in values for each in quick)
     return [pytest.param(each, marks=() if each in quick else pytest.mark.thorough) for each in values]
+
+
+def mark_unsampled_cases(items: Iterable[pytest.Item]) -> None:
+    """Mark the cases of each test with `sampled(step)` as `thorough`, except for the first of every `step` cases."""
+    positions: Counter[str] = Counter()
+    for item in items:
+        if (sampled := item.get_closest_marker("sampled")) and not item.get_closest_marker("thorough"):
+            [step] = sampled.args
+            test = item.nodeid.partition("[")[0]
+            if positions[test] % step:
+                item.add_marker(pytest.mark.thorough)
+            positions[test] += 1

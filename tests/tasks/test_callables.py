@@ -55,6 +55,7 @@ class AsyncDoubler:
         return 2 * value
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("typed", [False, True])
 @pytest.mark.parametrize(
     ("function", "is_async"),

@@ -64,6 +64,7 @@ def test_deleted_dependency_is_omitted_with_a_warning_if_node_reports_no_outcome
     assert f"omits the deleted dependency {succeeded}, which may have succeeded" in caplog.text
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("size", [1, 12_000])
 @pytest.mark.parametrize("has_batch", [False, True])
 def test_results_are_oldest_first_with_a_batchs_jobs_in_its_place(queue, clock, size, has_batch):

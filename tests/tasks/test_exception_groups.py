@@ -44,6 +44,7 @@ def run_once(error, **rules):
     return details["state"], details["failures"], details
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("rules", [{}, {"retry_on": OSError}, {"retry_on": Exception}, {"give_up_on": LookupError}])
 @pytest.mark.parametrize("error", [OSError("down"), KeyError("k"), GiveUp("declined"), Cancel("paid"), Snooze(60)])
 def test_group_of_one_kind_ends_like_the_bare_exception(error, rules):
@@ -52,6 +53,7 @@ def test_group_of_one_kind_ends_like_the_bare_exception(error, rules):
     assert (outcome, grouped.get("error")) == (bare_outcome, bare.get("error"))
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("errors", "state", "failures", "message"),
     [
@@ -159,6 +161,7 @@ async def in_task_group_with_cleanup(coroutine):
         await in_task_group(coroutine)
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize("wrap", [in_task_group, in_nested_task_groups, in_task_group_with_cleanup])
 @pytest.mark.parametrize("make_error", [lambda: GiveUp("half sent"), lambda: Snooze(60), lambda: Cancel("paid")])
 def test_interrupted_child_of_a_task_group_chooses_the_outcome(wrap, make_error):

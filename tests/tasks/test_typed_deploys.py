@@ -89,6 +89,7 @@ def deploy(annotation: Any, **options: Any) -> None:
     task(typed=True, **options)(work)
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize("rules", [{}, {"retry_on": OSError}, {"give_up_on": Exception}])
 @pytest.mark.parametrize(
     ("annotation", "value"), [(Channel, "sms"), (int, "five"), (list[Refund], [{"euros": 5}]), (StrictRefund, REFUND)]
@@ -123,6 +124,7 @@ def test_job_that_never_fits_is_dead_after_its_attempts(queue: JobQueue, kwargs:
     assert job.refresh()["failures"] == 3
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("annotation", "value", "fields"),
     [

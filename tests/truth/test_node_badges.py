@@ -110,6 +110,7 @@ def test_lesson_on_timers_marks_exactly_the_timers_that_were_reset_and_their_arc
             assert (after.arcs[f"n{node.id} timer"] > before.arcs[f"n{node.id} timer"]) == is_reset
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("lesson_id", [1, 11])
 def test_other_lessons_have_no_badges(lesson_id: int) -> None:
     assert {len(picture.badges) for picture in play(lesson_id, 0)} == {0}

@@ -40,6 +40,7 @@ def run_once(run: Callable[..., None], *arguments: int) -> set[type[Statement]]:
     return set(check_counts - before)
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize(
     "seed",
     mostly_thorough(range(SEEDS), *range(SEEDS)[:QUICK_SEEDS]),
@@ -49,6 +50,7 @@ def test_every_statement_is_true(seed: int) -> None:
     run_once(check_seed, seed)
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize("name", mostly_thorough(SCENARIOS, *QUICK_SCENARIOS))
 def test_every_statement_of_a_scenario_is_true(name: str) -> None:
     run_once(SCENARIOS[name])

@@ -42,6 +42,7 @@ def test_flood_to_stopped_terminal_drops_only_the_oldest_lines_of_its_source(mon
     assert terminal.lines == ["first", notice, "before", "flood 98", "flood 99", "after"]
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(("count", "length", "is_complete"), [(100_000, 10, True), (20_000, 2_000, False)])
 def test_backlog_is_limited_by_its_size_rather_than_its_lines(count: int, length: int, is_complete: bool) -> None:
     terminal = StoppedTerminal()

@@ -25,6 +25,7 @@ def run(source: str, *options: str, **streams) -> "subprocess.CompletedProcess[b
     return subprocess.run(command, cwd=ROOT, env=environment, timeout=100, **streams)
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("kind", FAILING_OUTPUTS)
 @pytest.mark.parametrize("options", [[], ["-u"]], ids=["buffered", "unbuffered"])
 def test_failing_output_neither_raises_nor_changes_the_exit_status(kind: str, options: list[str]) -> None:
@@ -138,6 +139,7 @@ print("last")
         assert process.stdout.read().endswith("last\n")
 
 
+@pytest.mark.sampled(3)
 @posix_only
 @pytest.mark.parametrize("options", [[], ["-u"]], ids=["buffered", "unbuffered"])
 @pytest.mark.parametrize("length", [1, 100_000])

@@ -18,6 +18,7 @@ def queue() -> Iterator[JobQueue]:
         yield queue
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize("peer", ["127.0.0.1", "::1", "::ffff:127.0.0.1"])
 @pytest.mark.parametrize("host", ["localhost:7400", "127.0.0.1", "[::1]:7400", "LOCALHOST.", "jobs.localhost"])
 def test_local_browser_needs_no_login(queue: JobQueue, peer: str, host: str) -> None:
@@ -25,6 +26,7 @@ def test_local_browser_needs_no_login(queue: JobQueue, peer: str, host: str) -> 
     assert response.status_code == 200
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize(
     "request_options",
     [

@@ -101,6 +101,7 @@ def test_search_ignores_spaces_around_pasted_text(queue: JobQueue) -> None:
     assert "No jobs to purge" in Visitor(queue).open("/matching/purge?task=charge&arguments=+")
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("header", ["", "Traceback (most recent call last):\n"])
 @pytest.mark.parametrize("form", ["alone", "cause", "group", "truncated"])
 def test_hidden_message_stays_hidden_if_it_resembles_frame(queue: JobQueue, header: str, form: str) -> None:
@@ -189,6 +190,7 @@ def test_old_job_of_schedule_is_shown_as_dead_when_it_dies(queue: JobQueue, cloc
         assert "dead" in Visitor(queue).open(path)
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("path", ["/", "/queues", "/queue?name=default", "/jobs", "/tasks", "/task?name=send"])
 def test_missing_worker_is_flagged_wherever_jobs_are_shown(queue: JobQueue, path: str) -> None:
     queue.submit_many([{"task": "send"}] * 2)

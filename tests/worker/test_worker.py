@@ -424,6 +424,7 @@ def test_stop_releases_jobs_that_exceed_grace_period(queue: InMemoryQueue, start
     assert (info["failures"], info["history"][-1]["event"]) == (0, "released")
 
 
+@pytest.mark.thorough
 def test_stop_now_releases_all_jobs(queue: InMemoryQueue, start: StartWorker) -> None:
     jobs = [queue.submit("slow", 60) for _ in range(2)]
     worker = start(slots=2, grace_s=60.0)

@@ -108,6 +108,7 @@ def test_rejected_arguments_are_freed_without_garbage_collection(count: int) -> 
         gc.enable()
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("size", [300_000, 2_000_000, 10 * 1024 * 1024])
 def test_payload_error_reports_the_enforced_limit(size: int) -> None:
     large = ["x" * size]

@@ -95,6 +95,7 @@ def test_bulk_retry_of_20_000_jobs_does_not_block_other_commands(queue: QueueDri
     assert queue.events(jobs[-1])[-1] == "retried"
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("wanted", [{"queue": "default"}, {"task": "task"}, {"before_ms": START_MS + 1}])
 def test_progress_is_based_on_job_count_not_id_range(queue: QueueDriver, wanted: dict[str, Any]) -> None:
     for _ in range(200):

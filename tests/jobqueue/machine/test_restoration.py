@@ -158,6 +158,7 @@ def test_cleanup_waits_for_batch_that_is_partly_retried(queue):
     assert [complete_ready_jobs(queue), complete_ready_jobs(queue)] == [[member], [cleanup]]
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("budget", [1, 10_000])
 def test_order_of_ids_does_not_matter_even_if_job_is_older_than_members_of_its_batch(budget, monkeypatch):
     monkeypatch.setattr(dependencies, "MAX_DEPENDENCY_CHANGES_PER_COMMAND", budget)
@@ -177,6 +178,7 @@ def test_order_of_ids_does_not_matter_even_if_job_is_older_than_members_of_its_b
             assert [complete_ready_jobs(queue) for _ in steps] == [[step] for step in steps]
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("selection", ["filter", "newest first"])
 def test_work_of_retrying_a_group_is_linear_in_its_size(selection):
     def count_sqlite_steps(size):

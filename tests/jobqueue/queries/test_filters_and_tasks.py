@@ -46,6 +46,7 @@ def assert_task_counts_are_exact(queue: QueueDriver) -> None:
     assert counted == Counter(queue.connection.execute("SELECT task, state FROM jobs"))
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize("op", JOB_STATES_BY_BULK_OPERATION)
 @pytest.mark.parametrize("seed", mostly_thorough(range(36), 0, 13, 26))
 def test_list_count_and_bulk_operation_select_same_jobs(

@@ -258,6 +258,7 @@ def race_with_spare(pools, spare_wins):
     return worker, winner, loser
 
 
+@pytest.mark.sampled(4)
 @for_one_process
 @for_each_winner
 def test_start_that_lost_the_race_is_dismissed_only_once_it_has_finished(pools, spare_wins):
@@ -283,6 +284,7 @@ def test_start_that_lost_the_race_is_killed_after_ten_minutes(pools, spare_wins)
     assert worker.pop_abandoned() == [loser]
 
 
+@pytest.mark.sampled(4)
 @for_one_process
 @for_each_winner
 def test_failure_of_a_start_that_lost_the_race_does_not_impair_the_pool(pools, spare_wins):
@@ -306,6 +308,7 @@ def test_start_that_lost_the_race_takes_a_slot_whose_replacement_is_still_starti
     assert worker.pop_abandoned() == [replacement]
 
 
+@pytest.mark.sampled(2)
 @for_one_process
 def test_spare_is_kept_if_it_finishes_after_the_slow_start_has_failed(pools):
     worker = PooledWorker(pools, slots=1)
