@@ -221,7 +221,7 @@ class LeaderClient:
     def _ping_others(
         self, silent_node: int, timeout_s: float, deadline: float
     ) -> Iterator[tuple[int, Mapping[str, Any]]]:
-        """Yield each other node that knows a leader, with its reply. This includes nodes that are added meanwhile.
+        """Yield each other node that knows a leader, with its reply, including nodes added during the iteration.
 
         The Pings use at most half of the time until `deadline`, which leaves the rest for the leader's response.
         """

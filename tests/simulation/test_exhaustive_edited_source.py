@@ -1,4 +1,4 @@
-"""The model checker finds mistakes in an edited copy of the source, without being told that a rule is broken."""
+"""The model checker finds mistakes in an edited copy of the source, although no broken rule is selected."""
 
 import os
 import shutil

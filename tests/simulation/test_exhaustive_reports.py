@@ -1,4 +1,4 @@
-"""What the model checker prints about a counterexample and its recording."""
+"""Tests of the model checker's output about a counterexample and its recording."""
 
 from glassraft.raft import replication
 from glassraft.raft.core import CoreServer

@@ -59,7 +59,7 @@ class LinkLine:
 
 
 class LinkChanges:
-    """Compares the links just before and after each report, so a fault that vanishes with its nodes is no change."""
+    """A comparison of the links just before and after each report. It ignores faults that vanish with their nodes."""
 
     def __init__(self) -> None:
         self._faults_before: Faults = {}
