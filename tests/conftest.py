@@ -97,9 +97,13 @@ def pytest_collection() -> Generator[None, object, object]:
         gc.enable()
 
 
-@pytest.hookimpl(tryfirst=True)  # pytest applies `-m` in the same hook.
-def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    mark_unsampled_cases(items)
+@pytest.hookimpl(wrapper=True)
+def pytest_pycollect_makeitem() -> Generator[None, object, object]:
+    """Sample a test's cases before `--lf` or a case's ID narrows them down, so that their marks never change."""
+    cases = yield
+    if isinstance(cases, list):
+        mark_unsampled_cases(cases)
+    return cases
 
 
 def pytest_collection_finish(session: pytest.Session) -> None:

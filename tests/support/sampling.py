@@ -4,7 +4,6 @@
 suits a table or a product of several parameters.
 """
 
-from collections import Counter
 from collections.abc import Iterable
 
 import pytest
@@ -16,13 +15,9 @@ def mostly_thorough(values, *quick):
     return [pytest.param(each, marks=() if each in quick else pytest.mark.thorough) for each in values]
 
 
-def mark_unsampled_cases(items: Iterable[pytest.Item]) -> None:
-    """Mark the cases of each test with `sampled(step)` as `thorough`, except for the first of every `step` cases."""
-    positions: Counter[str] = Counter()
-    for item in items:
-        if (sampled := item.get_closest_marker("sampled")) and not item.get_closest_marker("thorough"):
-            [step] = sampled.args
-            test = item.nodeid.partition("[")[0]
-            if positions[test] % step:
-                item.add_marker(pytest.mark.thorough)
-            positions[test] += 1
+def mark_unsampled_cases(cases: Iterable[pytest.Item]) -> None:
+    """Mark the cases of one test with `sampled(step)` as `thorough`, except for the first of every `step` cases."""
+    quick = (case for case in cases if not case.get_closest_marker("thorough"))
+    for position, case in enumerate(quick):
+        if (sampled := case.get_closest_marker("sampled")) and position % sampled.args[0]:
+            case.add_marker(pytest.mark.thorough)
