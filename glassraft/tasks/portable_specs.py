@@ -31,7 +31,7 @@ class _HandlerTask:
 
 
 def make_portable(spec: Mapping[str, Any]) -> dict[str, Any]:
-    """Return a spec of the same job that the worker can unpickle.
+    """Return a spec of the same job that can be sent to the worker.
 
     A spec that cannot be encoded here keeps its objects, because it may name a typed task that only the worker has
     imported. Raise `BadArgument` if those objects cannot be pickled and unpickled either.
