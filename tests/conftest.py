@@ -120,6 +120,14 @@ def ignore_saved_preferences(tmp_path_factory: pytest.TempPathFactory) -> Iterat
         yield
 
 
+@pytest.fixture(scope="session", autouse=True)
+def stop_servers_promptly() -> Iterator[None]:
+    """Make the RPC servers of this process poll more often, because stopping one waits for its next poll."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr("glassraft.rpc.server.DEADLINE_CHECK_INTERVAL_S", 0.02)
+        yield
+
+
 @pytest.fixture(autouse=True)
 def check_for_leaks() -> Iterator[None]:
     """Fail the test if a thread or a child process that it started outlives it."""

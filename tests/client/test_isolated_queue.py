@@ -123,6 +123,7 @@ async def submits_with_own_async_client():
         await client.submit("follow_up", queue="later")
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     "parent", [submits_with_configured_client, submits_with_own_async_client], ids=["sync", "async"]
 )

@@ -95,6 +95,7 @@ def test_file_cannot_be_opened_twice(tmp_path: Path) -> None:
     JobQueue.embedded(tmp_path / "queue.db").close()
 
 
+@pytest.mark.thorough
 @pytest.mark.skipif(sys.platform == "win32", reason="symbolic links need privileges on Windows")
 def test_file_cannot_be_opened_twice_through_symlink(tmp_path: Path) -> None:
     """Two queues that write to one file would allocate the same IDs."""

@@ -60,6 +60,7 @@ def test_action_reports_nothing_if_the_commit_was_seen():
     assert not read_banner(viewing)
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(("lead_s", "report"), [(-0.15, COMMIT_REPORT), (0.05, "")])
 def test_commit_within_the_display_delay_is_reported_only_if_it_preceded_the_action(lead_s, report):
     viewing = watch_submission(lead_s)
@@ -132,6 +133,7 @@ def test_slow_replication_is_shown_live_with_the_entry_on_its_way():
     assert counts == {1, 2, 3}
 
 
+@pytest.mark.thorough
 def test_slow_replication_ends_the_replay_of_an_election():
     recorded = watch_submission(0.5, SLOW_RECORDING)
     viewing = SimulatedViewing(recorded.events, recorded.now)

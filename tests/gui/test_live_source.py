@@ -176,6 +176,7 @@ def test_node_that_is_paused_during_a_response_is_noticed(
     assert eventually(source.take_pending_updates)[0].state == "silent"
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("state", ["running", "silent"])
 def test_time_to_connect_to_a_distant_node_does_not_affect_its_state(
     state: str, make_harness: MakeHarness, monkeypatch: pytest.MonkeyPatch
@@ -226,6 +227,7 @@ def exited_pid() -> int:
     return process.pid
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.skipif(sys.platform == "win32", reason="Windows has no signal 0")
 @pytest.mark.parametrize("stops", [True, False])
 def test_stop_event_written_after_port_closes_distinguishes_stop_from_kill(

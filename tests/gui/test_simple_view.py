@@ -297,6 +297,7 @@ def summarise_script(*lines):
     return " / ".join(each.text for each in summarise(model, model.sentences) if each is not None)
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     ("lines", "expected"),
     [

@@ -41,6 +41,7 @@ def test_steps_keep_their_words_when_ticked_off_and_outlast_the_job_and_its_lead
     assert "n1" not in after[-1], "a killed node does not respond"
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("script", [f"{FIVE_NODES}; {FINISHED_JOB}; crash n1", LOST_AND_RETRIED])
 def test_finished_steps_disappear_when_a_later_leader_is_elected(script):
     assert list_steps(script)
@@ -56,6 +57,7 @@ def test_interrupted_steps_yield_to_a_fault_after_the_retry(fault):
     assert not is_followed(show(f"{LOST_AND_RETRIED}; {fault}").model)
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(("shown", "has_steps"), [("", True), ("; run 1; crash n4; run 1", False)])
 def test_rewound_steps_yield_only_to_a_fault_before_the_displayed_time(shown, has_steps):
     present = show(f"{LOST_AND_RETRIED}; run 1; crash n4; run 2").model

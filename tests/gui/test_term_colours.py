@@ -14,6 +14,7 @@ from glassraft.playground.playground import Playground
 from tests.gui.drawn_state import shapes_by_key
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("elections", [1, 4, 5, 6, 12])
 def test_new_term_never_has_the_hue_that_the_last_leader_keeps(elections):
     with closing(Playground(["cluster 3 leader=n1"])) as playground:

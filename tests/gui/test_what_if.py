@@ -13,6 +13,7 @@ PAUSED = f"{FIVE_NODES}; pause n1; timeout n2"
 NO_QUORUM = f"{FIVE_NODES}; {FINISHED_JOB}; crash n1 n2 n3"
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("script", "expected"),
     [

@@ -37,6 +37,7 @@ def stopped_node(config: Config) -> node.Node:
     return running
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("error", "status"), [(DiskFailed("full"), 4), (CommittedEntriesLost("keep"), 70), (GlassraftError("a bug"), 70)]
 )

@@ -313,6 +313,7 @@ def test_earlier_deadline_wakes_timer(stub: StubReplica, driver: RaftLoopDriver)
     eventually(lambda: stub.batches[-1] == [DeadlineReached()])
 
 
+@pytest.mark.thorough
 def test_timer_does_not_read_replica_during_iteration(stub: StubReplica, driver: RaftLoopDriver) -> None:
     """Deadlines are computed from state that an iteration changes."""
     stub.deadline = time.monotonic() - 1

@@ -40,6 +40,7 @@ def test_randomly_fragmented_calls_are_served_in_order(served: Any, connect_raw:
         assert f"<string>{text}</string>".encode() in client.read_response()[1]
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize("seed", range(20))
 def test_random_bytes_do_not_affect_other_connections(served: Any, connect_raw: Any, connect: Any, seed: int) -> None:
     rng = random.Random(seed)

@@ -302,6 +302,7 @@ def test_unknown_method_error_advises_upgrading_nodes(nodes: FakeCluster, client
     )
 
 
+@pytest.mark.thorough
 def test_client_waits_for_previously_reachable_cluster_to_restart(nodes: FakeCluster, client: LeaderClient) -> None:
     nodes.set_leader(1)
     assert client.call("Act") == "from 1"
@@ -551,6 +552,7 @@ def test_pings_end_at_the_deadline_of_the_call(simulated: SimulatedNodes) -> Non
     assert simulated.now == 3.0
 
 
+@pytest.mark.thorough
 def test_silent_node_does_not_count_as_responding(nodes: FakeCluster) -> None:
     with socket.socket() as paused:
         paused.bind(("127.0.0.1", 0))

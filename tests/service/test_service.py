@@ -148,6 +148,7 @@ def test_take_returns_no_jobs_until_queue_is_resumed(single_node: ServiceHarness
     assert leased["id"] == job
 
 
+@pytest.mark.thorough
 def test_schedule_fires_and_can_be_run_listed_and_dropped(single_node: ServiceHarness) -> None:
     wanted = {"every_ms": 1_000, "overlap": "allow", "job": {"task": "t", "args": [1]}}
     response = single_node.call("SetSchedule", SESSION, 1, 1, "s", json.dumps(wanted))

@@ -339,6 +339,7 @@ def test_torn_checkpoint_is_completed_from_wal(store, path, monkeypatch):
             assert reopened.machine.applied_index == 500
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("seed", mostly_thorough(range(4), 0))
 def test_random_use_with_readers_rollbacks_and_kills_reports_no_damage(path, monkeypatch, seed):
     monkeypatch.setattr(queue_store, "CHECKPOINT_PAGES", 40)
