@@ -1,5 +1,8 @@
 """Tests of the marker `sampled`."""
 
+import subprocess
+import sys
+
 import pytest
 
 
@@ -8,3 +11,11 @@ import pytest
 def test_case_is_thorough_unless_it_is_the_first_of_three(request: pytest.FixtureRequest, position: int) -> None:
     is_thorough = request.node.get_closest_marker("thorough") is not None
     assert is_thorough == (position not in (0, 3))
+
+
+@pytest.mark.thorough
+def test_case_keeps_its_mark_if_it_is_selected_by_its_id(pytestconfig: pytest.Config) -> None:
+    case = "tests/test_sampling.py::test_case_is_thorough_unless_it_is_the_first_of_three[1]"
+    command = [sys.executable, "-m", "pytest", "-p", "no:cacheprovider", "-m", "thorough", case]
+    process = subprocess.run(command, cwd=pytestconfig.rootpath, capture_output=True, text=True)
+    assert process.returncode == pytest.ExitCode.OK, process.stdout + process.stderr
