@@ -17,7 +17,7 @@ from glassraft.rpc.xmlrpc_faults import Fault
 from tests.client.fake_cluster import TIMEOUT_S, FakeCluster, depose_leader, lose_command
 
 
-@pytest.mark.sampled(5)
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     ("wait", "what"),
     [

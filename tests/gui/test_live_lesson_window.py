@@ -15,7 +15,6 @@ from glassraft.learning.real_cluster_runner import RealClusterLessonRunner
 from glassraft.learning.ui_strings import LEARNER_INTERFERED_MESSAGE
 from tests.gui.drivers import WindowDriver, panel_texts
 from tests.gui.event_streams import FakeClusterSource
-from tests.support.sampling import mostly_thorough
 from tests.support.scripts import ROOT
 
 FILES = real_cluster_lesson.find_real_cluster_lessons(ROOT / "lessons")
@@ -105,7 +104,7 @@ def test_going_back_during_the_slow_motion_returns_to_the_question(driver):
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("key", mostly_thorough("kCplxsjA", "k"))
+@pytest.mark.parametrize("key", list("kCplxsjA"))
 def test_no_answer_is_marked_after_the_learner_has_changed_the_cluster(driver, key):
     driver.press("3", key)
     answer_and_run_step(driver)

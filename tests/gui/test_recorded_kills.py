@@ -8,11 +8,10 @@ import pytest
 from glassraft.simulation.scenario import Scenario, run_transcript
 from glassraft.simulation.single_run import simulate
 from tests.gui.recorded_runs import load_run
-from tests.support.sampling import mostly_thorough
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("seed", mostly_thorough([1, 2, 3, 99], 3))
+@pytest.mark.parametrize("seed", [1, 2, 3, 99])
 def test_recorded_seed_shows_no_kill_that_its_transcript_lacks(tmp_path, seed):
     """In seed 99, the simulator also restarts a node whose damage is harmless."""
     lines = []

@@ -6,7 +6,6 @@ from glassraft.gui.drawing.shapes import Text
 from glassraft.site.app import surface
 from tests.site.lesson_steps import LAPTOP, LESSONS, play, set_viewport
 from tests.site.visitor import Visitor
-from tests.support.sampling import mostly_thorough
 
 
 def describe_picture(visitor: Visitor) -> dict[str, object]:
@@ -23,7 +22,7 @@ def describe_picture(visitor: Visitor) -> dict[str, object]:
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("fragment", mostly_thorough(LESSONS, "lesson=10"))
+@pytest.mark.parametrize("fragment", LESSONS)
 def test_every_german_step_has_the_english_picture(fragment: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(surface, "EARLY_S", 60.0)  # Every tick draws a frame.
     originals = [describe_picture(visitor) for visitor, _ in play(fragment)]

@@ -27,7 +27,6 @@ from tests.storage.samples import (
     restore_files,
     submit_entries,
 )
-from tests.support.sampling import mostly_thorough
 
 
 def commit(store, count=1, text="x"):
@@ -340,7 +339,7 @@ def test_torn_checkpoint_is_completed_from_wal(store, path, monkeypatch):
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("seed", mostly_thorough(range(4), 0))
+@pytest.mark.parametrize("seed", range(4))
 def test_random_use_with_readers_rollbacks_and_kills_reports_no_damage(path, monkeypatch, seed):
     monkeypatch.setattr(queue_store, "CHECKPOINT_PAGES", 40)
     random, store = Random(seed), QueueStore(path, IDENTITY)

@@ -129,7 +129,7 @@ def check_recording(seed: int, directory: Path, patch: pytest.MonkeyPatch, *, ha
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("seed", mostly_thorough(LIVE_SEEDS, *SEEDS[:1]))
+@pytest.mark.parametrize("seed", LIVE_SEEDS)
 def test_live_window_says_nothing_false_after_an_overflow(
     seed: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -53,7 +53,6 @@ def test_public_url_does_not_open_dashboard_without_authentication(queue: JobQue
     assert make_app(queue, public_url="https://example.org").test_client().get("/").status_code == 403
 
 
-@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     ("host", "status"),
     [

@@ -57,7 +57,6 @@ def test_form_from_other_origin_is_rejected_despite_its_token(queue: JobQueue, h
     assert queue.get(job)["state"] == "dead"
 
 
-@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("target", "expected"),
     [
