@@ -98,9 +98,13 @@ class ClusterProcess:
 
 
 def children(pid: int) -> list[int]:
-    """Return the PIDs of a process's direct children. Requires /proc."""
+    """Return the PIDs of a process's direct children, or [] if the process has exited. Requires /proc."""
+    try:
+        tasks = list(Path(f"/proc/{pid}/task").iterdir())
+    except (FileNotFoundError, ProcessLookupError):
+        return []
     found = []
-    for task in Path(f"/proc/{pid}/task").glob("*"):
+    for task in tasks:
         with contextlib.suppress(OSError):  # the thread may have just exited
             found += [int(word) for word in (task / "children").read_text().split()]
     return sorted(found)
@@ -124,8 +128,9 @@ def is_running(pid: int) -> bool:
     """Return whether a process exists and is not a zombie."""
     try:
         os.kill(pid, 0)
-        stat = Path(f"/proc/{pid}/stat")
-        return not stat.exists() or stat.read_text().rpartition(")")[2].split()[0] not in "ZX"
+        if sys.platform != "linux":
+            return True
+        return Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[0] not in "ZX"
     except OSError:
         return False
 
