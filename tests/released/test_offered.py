@@ -36,6 +36,7 @@ CONFLICTS = {
     "3a24e5ab": {},
     "0738c962": {},
     "50353e12": {},
+    "b0f36228": {},
 }
 """The parameters whose positions differ between the releases. The later release wins, as the upgrade page says."""
 

@@ -21,8 +21,18 @@ from glassraft.supervisor.admin_client import transfer_leadership
 from tests.released.mixed_cluster import CURRENT_CHECKOUT, MixedCluster
 from tests.support.live_cluster import PortAllocator, eventually, submit_continuously, write_config
 
-OLDER_RELEASES = ["ef30842", "2968de2a", "22dfa11b", "23dd1dc7", "06118482", "9b1b9a37", "3a24e5ab", "0738c962"]
-PREVIOUS_RELEASE = "50353e12"
+OLDER_RELEASES = [
+    "ef30842",
+    "2968de2a",
+    "22dfa11b",
+    "23dd1dc7",
+    "06118482",
+    "9b1b9a37",
+    "3a24e5ab",
+    "0738c962",
+    "50353e12",
+]
+PREVIOUS_RELEASE = "b0f36228"
 """The release from which continuous integration upgrades."""
 
 

@@ -12,6 +12,7 @@ KEYS_BY_RELEASED_VERSION = {
     7: set(),
     8: set(),
     9: set(),
+    10: set(),
 }
 
 
