@@ -28,6 +28,9 @@ _HYPHENATED_TIME_RE: Final = re.compile(r"[\s_]\d\d-\d\d$|[^\d:.,]\d\d-00$")
 _AM_OR_PM_RE: Final = re.compile(r"\d\s*([ap])(?:\.?\s?m)?(?:z|(?![a-z\d]))", re.IGNORECASE)
 _UTC_NAME_RE: Final = re.compile(r"(.*[\sT]\d\d?:\d.{0,40}\d)\s*(?:UTC|GMT)", re.IGNORECASE)
 _FRACTIONAL_OFFSET_RE: Final = re.compile(r"[+-][\d:]+[.,]0*[1-9]\d*$")
+_DATE_AND_SEPARATOR_RE: Final = re.compile(r"\d{4}-?(?:\d\d-?\d\d|W\d\d(?:-?\d)?)\D")
+_TIME_BEFORE_FRACTION_RE: Final = re.compile(r"(^|[+-])(\d\d)(?::?(\d\d))?(?=[.,])")
+"""A time of day or a UTC offset that has a fraction but no seconds, as in 18.00 or +02:00,0."""
 _MIN_UTC_OFFSET: Final = timedelta(hours=-12)
 _MAX_UTC_OFFSET: Final = timedelta(hours=14)
 
@@ -115,13 +118,22 @@ def _parse_iso_format(text: str) -> datetime:
         year, month, day, hour, rest = date.groups()
         time_part = f"T{hour:0>2}:{rest.replace(' ', '')}" if hour else ""
         normalised = f"{year}-{month:0>2}-{day:0>2}{time_part}"
-    parsed = datetime.fromisoformat(normalised)
+    parsed = datetime.fromisoformat(_add_seconds_before_fractions(normalised))
     _reject_misread_offset(text, parsed)
     if _has_misread_fraction(normalised, parsed):
         raise BadArgument(f"the time in {short_repr(text)} is ambiguous: write it with colons, such as 18:45")
     if _has_misread_hour(text, parsed):
         raise BadArgument(f"AM or PM in {short_repr(text)} would be ignored: use the 24-hour clock, such as 18:45")
     return parsed
+
+
+def _add_seconds_before_fractions(text: str) -> str:
+    """Rewrite a time such as 18.45 as 18:00:00.45. Python 3.11 reads it that way, whereas 3.14 rejects it."""
+    date = _DATE_AND_SEPARATOR_RE.match(text)
+    if date is None:
+        return text
+    clock = text[date.end() :]
+    return date[0] + _TIME_BEFORE_FRACTION_RE.sub(lambda part: f"{part[1]}{part[2]}:{part[3] or '00'}:00", clock)
 
 
 def _reject_misread_offset(text: str, parsed: datetime) -> None:

@@ -129,6 +129,12 @@ def test_unambiguous_fraction_is_accepted(clock: str, seconds: float) -> None:
     assert time_parsing.parse_timestamp(f"2090-06-24 {clock}") == datetime(2090, 6, 24, 18).timestamp() + seconds
 
 
+@pytest.mark.parametrize("date", ["2090-06-24 ", "20900624T", "2090-W25-6T"])
+@pytest.mark.parametrize("clock", ["18:00+02.00", "18.00+02:00", "1800,0+0200.0", "14:00.00-02", "16.00Z"])
+def test_zero_fraction_without_seconds_is_accepted(date: str, clock: str) -> None:
+    assert time_parsing.parse_timestamp(date + clock) == datetime(2090, 6, 24, 16, tzinfo=UTC).timestamp()
+
+
 @pytest.mark.parametrize("at", ["202806241845", 202806241845, "240620281845", "062420281845"])
 def test_date_and_time_without_separators_is_rejected(at: str | int) -> None:
     with pytest.raises(BadArgument, match="would be read as seconds since 1970"):
@@ -160,7 +166,7 @@ def test_misread_utc_offset_is_rejected_with_its_cause(text: str, cause: str) ->
 
 
 @pytest.mark.parametrize(
-    "clock", ["", " 18:00-12", " 18:00+14:00", " 18:00+02.00", " 18:00:01.5-0330", "T18-05", "-09:00:01.5", "+18:00"]
+    "clock", ["", " 18:00-12", " 18:00+14:00", " 18:00:01.5-0330", "T18-05", "-09:00:01.5", "+18:00"]
 )
 def test_real_utc_offset_or_unusual_separator_is_accepted(clock: str) -> None:
     text = f"2090-06-24{clock}"
