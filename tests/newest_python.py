@@ -1,89 +1,73 @@
-"""`python -m tests.newest_python`: run the asyncio tests on the newest Python that PATH or pyenv offers.
+"""`python -m tests.newest_python`: run the default tests on the newest supported Python, as an ordinary user.
 
-The behaviour of asyncio differs between versions, and `python -m tests` uses only one. This script uses a temporary
-environment. It runs no tests if it finds no newer Python than its own.
+The script installs that Python from conda-forge with micromamba, and runs `python -m tests` in a temporary copy of the
+checkout. If root starts it, the tests run as `nobody`, because root bypasses file permissions. The script fails if any
+of that is impossible.
 """
 
 import os
-import re
+import shutil
 import subprocess
 import sys
 import tempfile
-from collections.abc import Iterable, Iterator
 from pathlib import Path
-from typing import NamedTuple
 
 from tests import __main__ as runner
 
-TEST_DIRECTORIES = ("tests/client", "tests/tasks", "tests/worker")
-PACKAGES = ("pytest", "pytest-timeout", "hypothesis", "pydantic")
-SELECTION = "(not thorough or sampled) and not lengthy"
-"""The default tests, with all their cases."""
-PROBE = "import ensurepip, sqlite3, ssl, sys, venv; print(*sys.version_info[:3])"
-"""A program that prints the version, and fails in a Python that lacks a module for the tests."""
-
-PROBE_TIMEOUT_S = 30
-
-
-class Python(NamedTuple):
-    version: tuple[int, ...]
-    path: Path
+VERSION = "{}.{}".format(*runner.NEWEST_LOCKED_PYTHON)
+ORDINARY_USER = "nobody"
 
 
 def main() -> int:
-    own = Python(sys.version_info[:3], Path(sys.executable))
-    newest = find_newest(list_executables(), own)
-    description = f"Python {'.'.join(map(str, newest.version))} ({newest.path})"
-    if newest.version[:2] == own.version[:2]:
-        runner.print_status(f"found no newer Python; `python -m tests` runs the asyncio tests on {description}")
-        return 0
-    runner.print_status(f"running the asyncio tests on {description}")
-    with tempfile.TemporaryDirectory() as directory:
+    with tempfile.TemporaryDirectory() as name:
+        home = Path(name)
         try:
-            python = create_environment(newest, Path(directory))
-        except runner.SetupError as error:
+            python = install_python(home / "python")
+            checkout = copy_checkout(home / "glassraft")
+            runner.prepare_system_packages()
+            runner.print_status(f"running the default tests on Python {VERSION}")
+            return run_as_ordinary_user([str(python), "-m", "tests"], checkout, home)
+        except (runner.SetupError, OSError, subprocess.CalledProcessError) as error:
             print(f"tests: {error}", file=sys.stderr)
             return runner.EXIT_SETUP_FAILED
-        command = [python, "-m", "pytest", "-m", SELECTION, *list_asyncio_test_files()]
-        return subprocess.call(command, cwd=runner.ROOT, env=runner.pytest_environment())
 
 
-def list_executables() -> Iterator[Path]:
-    """Yield the files that are named like Python 3, in PATH and in pyenv's versions."""
-    pyenv_root = Path(os.environ.get("PYENV_ROOT") or os.path.expanduser("~/.pyenv"))
-    for directory in [*map(Path, os.get_exec_path()), *pyenv_root.glob("versions/*/bin")]:
-        yield from (path for path in directory.glob("python3*") if re.fullmatch(r"python3(\.\d+)?", path.name))
+def install_python(prefix: Path) -> Path:
+    """Install conda-forge's Python in a directory, and return its interpreter."""
+    if shutil.which("micromamba") is None:
+        raise runner.SetupError(f"cannot install Python {VERSION}: install micromamba, and add it to PATH")
+    # With hard links, a change of owner would also apply to micromamba's cache.
+    options = ["--yes", "--quiet", "--always-copy", "--override-channels", "--channel", "conda-forge"]
+    command = ["micromamba", "create", *options, "--prefix", str(prefix), f"python={VERSION}"]
+    runner.run_setup_step(command, f"cannot install Python {VERSION} (check the network connection)")
+    return prefix / ("python.exe" if sys.platform == "win32" else "bin/python")
 
 
-def find_newest(executables: Iterable[Path], newest: Python) -> Python:
-    """Return the newest of `newest` and the executables that work. A shim of pyenv may not."""
-    for path in executables:
-        try:
-            command = [path, "-c", PROBE]
-            output = subprocess.check_output(command, stderr=subprocess.DEVNULL, text=True, timeout=PROBE_TIMEOUT_S)
-            version = tuple(map(int, output.split()))
-        except (OSError, ValueError, subprocess.SubprocessError):
-            continue
-        if version > newest.version:
-            newest = Python(version, path)
-    return newest
+def copy_checkout(target: Path) -> Path:
+    """Copy the repository with its uncommitted changes, but without the files that Git ignores."""
+    runner.run_setup_step(["git", "clone", "--no-hardlinks", "--no-checkout", ".", str(target)], "cannot run git clone")
+    runner.run_setup_step(["git", "-C", str(target), "reset"], "cannot run git reset")
+    listing = ["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard"]
+    for name in os.fsdecode(subprocess.check_output(listing, cwd=runner.ROOT)).split("\0"):
+        if (runner.ROOT / name).is_file():
+            (target / name).parent.mkdir(parents=True, exist_ok=True)
+            shutil.copy(runner.ROOT / name, target / name)
+    return target
 
 
-def create_environment(python: Python, directory: Path) -> str:
-    """Create a virtual environment with `PACKAGES`, and return its interpreter."""
-    runner.run_setup_step([str(python.path), "-m", "venv", str(directory)], f"cannot create {directory}")
-    interpreter = str(directory / "bin" / "python")
-    command = [interpreter, "-m", "pip", "--disable-pip-version-check", "--no-input", "install", "--quiet", *PACKAGES]
-    if python.version[:2] <= runner.NEWEST_LOCKED_PYTHON:
-        command.append(f"--constraint={runner.CONSTRAINTS}")
-    runner.run_setup_step(command, f"cannot install {', '.join(PACKAGES)} (check the network connection)")
-    return interpreter
+def run_as_ordinary_user(command: list[str], directory: Path, home: Path) -> int:
+    """Run a command and return its exit status. Root first gives `home` to an ordinary user, who then runs it."""
+    environment = dict(os.environ)
+    environment.pop("PYTHONDONTWRITEBYTECODE", None)
+    if sys.platform == "win32" or os.geteuid() != 0:
+        return subprocess.call(command, cwd=directory, env=environment)
+    import pwd  # Windows lacks this module.
 
-
-def list_asyncio_test_files() -> list[str]:
-    """Return the test files that mention asyncio or an async task."""
-    paths = [path for directory in TEST_DIRECTORIES for path in (runner.ROOT / directory).glob("test_*.py")]
-    return sorted(str(path) for path in paths if "async" in path.read_text(encoding="utf-8").lower())
+    runner.run_setup_step(["chown", "-R", ORDINARY_USER, str(home)], f"cannot give {home} to {ORDINARY_USER}")
+    group = pwd.getpwnam(ORDINARY_USER).pw_gid
+    path = os.pathsep.join(each for each in os.get_exec_path() if not Path(each).is_relative_to(Path.home()))
+    environment |= {"HOME": str(home), "USER": ORDINARY_USER, "LOGNAME": ORDINARY_USER, "PATH": path}
+    return subprocess.call(command, cwd=directory, env=environment, user=ORDINARY_USER, group=group, extra_groups=[])
 
 
 if __name__ == "__main__":

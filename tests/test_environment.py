@@ -4,6 +4,7 @@ import os
 import re
 import subprocess
 import sys
+import tempfile
 from pathlib import Path
 
 import pytest
@@ -59,32 +60,19 @@ def test_workflow_and_lock_cover_the_oldest_and_the_newest_python() -> None:
     assert newest == "{}.{}".format(*runner.NEWEST_LOCKED_PYTHON)
 
 
-@pytest.mark.skipif(sys.platform == "win32", reason="the interpreters are imitated by shell scripts")
-def test_newest_working_python_is_found_in_path_or_pyenv(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    scripts = {
-        "bin/python3.9": "echo 3 9 18",
-        "bin/python3.99": "exit 127",
-        "bin/python3.99-config": "echo 3 99 0",
-        "versions/3.98.1/bin/python3": "echo 3 98 1",
-    }
-    for name, script in scripts.items():
-        path = tmp_path / name
-        path.parent.mkdir(parents=True, exist_ok=True)
-        path.write_text(f"#!/bin/sh\n{script}\n")
-        path.chmod(0o755)
-    monkeypatch.setenv("PATH", str(tmp_path / "bin"))
-    monkeypatch.setenv("PYENV_ROOT", str(tmp_path))
-    own = newest_python.Python((3, 11, 0), Path(sys.executable))
-    assert newest_python.find_newest(newest_python.list_executables(), own).version == (3, 98, 1)
+@pytest.mark.skipif(sys.platform == "win32", reason="Windows has no root")
+def test_newest_python_runs_without_root_and_returns_the_exit_status() -> None:
+    command = ["sh", "-c", 'test "$(id -u)" != 0 && touch "$PWD/file" && exit 7']
+    with tempfile.TemporaryDirectory(dir="/tmp") as home:  # Only its owner can reach `tmp_path`.
+        assert newest_python.run_as_ordinary_user(command, Path(home), Path(home)) == 7
 
 
-def test_host_with_one_python_passes_and_names_it(
+def test_newest_python_fails_if_it_cannot_be_installed(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.setenv("PATH", str(tmp_path / "missing"))
-    monkeypatch.setenv("PYENV_ROOT", str(tmp_path / "missing"))
-    assert newest_python.main() == 0
-    assert sys.executable in capsys.readouterr().out
+    assert newest_python.main() == runner.EXIT_SETUP_FAILED
+    assert "install micromamba" in capsys.readouterr().err
 
 
 def test_missing_extension_module_of_tk_is_noticed() -> None:

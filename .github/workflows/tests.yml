@@ -49,7 +49,7 @@ jobs:
           fetch-depth: 0 # Some tests run the code of earlier releases.
       - name: Let Git read a checkout that another user owns
         run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - uses: mamba-org/setup-micromamba@v3 # .ci/wine.py installs Python for Windows with it.
+      - uses: mamba-org/setup-micromamba@v3 # .ci/run installs the newest Python and Python for Windows with it.
         with:
           init-shell: none
       - run: .ci/run
