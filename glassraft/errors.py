@@ -42,6 +42,9 @@ class BadArgument(GlassraftError):
 class NoQuorum(GlassraftError):
     """Too few nodes responded, or none of them is the leader. The call had no effect."""
 
+    _reason = ""
+    """The message without its statement that nothing was done, for a caller whose earlier calls had an effect."""
+
 
 class NoCluster(NoQuorum):
     """No node responded at all. The call had no effect."""
@@ -81,6 +84,7 @@ class NotFinished(GlassraftError):
     """The timeout expired before a job, batch or bulk operation finished. The work is not cancelled.
 
     A wait without a timeout raises it if a backoff blocks the wait, and a `ManualClock` has not moved for five seconds.
+    `CurrentJob.results` raises it if the job was retried manually and a dependency is unfinished.
     """
 
 

@@ -5,6 +5,7 @@ not respond. If the leader has no connection to spare, they poll with pauses ins
 """
 
 import json
+import math
 import time
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Sequence
@@ -23,6 +24,7 @@ from glassraft.jobqueue.commands.job_options import MAX_PRIORITY
 from glassraft.jobqueue.states import FINISHED_STATES, SUCCEEDED
 from glassraft.jobqueue.validators import DEFAULT_COMMAND_SIZE_LIMITS
 from glassraft.tasks.current_job_context import free_worker_slot_while_waiting, record_awaited_jobs
+from glassraft.tasks.dependency_results import NO_WAIT
 from glassraft.tasks.job_handle import Job
 from glassraft.tasks.job_specs import Duration, duration_to_ms
 from glassraft.tasks.typed_calls import decode_job_result
@@ -133,7 +135,7 @@ class WaitMixin:
             else:
                 wait_s = min(wait_s, poll_s() if callable(poll_s) else poll_s)
             wait_s = 0.0 if to_boost else min(wait_s, stall_detector.interval_s)
-            poll = partial(self._poll_outcomes, polled, wait_s, remaining_s)
+            poll = partial(self._poll_outcomes, polled, wait_s, math.inf if timeout_s is NO_WAIT else remaining_s)
             with free_worker_slot_while_waiting() if wait_s else nullcontext():
                 outcomes = backoff.poll_or_pause(poll, wait_s) if remaining_s else poll()
             for outcome in outcomes:

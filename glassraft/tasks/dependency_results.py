@@ -3,9 +3,9 @@
 import logging
 from collections.abc import Callable, Sequence
 from functools import partial
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any, Final, TypeVar
 
-from glassraft.errors import ResultsGone
+from glassraft.errors import NotFinished, ResultsGone
 from glassraft.jobqueue.states import SUCCEEDED
 from glassraft.rpc.xmlrpc_faults import Fault
 from glassraft.tasks.typed_calls import decode_job_result
@@ -19,31 +19,72 @@ T = TypeVar("T")
 LOGGER = logging.getLogger("glassraft.worker")
 
 
+class _ZeroTimeout(float):
+    """The type of `NO_WAIT`, which distinguishes it from a user's 0."""
+
+
+NO_WAIT: Final = _ZeroTimeout()
+"""A timeout with which `JobQueue.wait` waits for no job, but gives each request the client's whole `timeout_s`.
+
+It equals 0, so an application's mock or wrapper of `wait` needs no further parameter.
+"""
+
+
 def fetch_dependency_results(dependencies: Sequence[str], queue: "JobQueue", dependent: str = "") -> dict[str, Any]:
     """Return, by job ID, the results of the succeeded jobs among the given jobs and batches.
 
-    Raise `ResultsGone` if such a job has been deleted. `dependent` is the ID of the job whose links record that.
+    Raise `ResultsGone` if such a job has been deleted, and `NotFinished` if a retry started `dependent` before a
+    dependency had finished. `dependent` is the ID of the job that needs the results.
     """
     finished = _call_unless_not_found(partial(_fetch_outcomes_oldest_first, dependencies, queue))
-    if finished is None:  # At least one ID is a batch or has been deleted, so fetch them one by one.
-        finished = {}
-        deleted = []
-        for id in dependencies:
-            if (outcome := _call_unless_not_found(partial(queue.wait, [id], 0.0))) is not None:
-                finished.update(outcome)
-            elif batch := _call_unless_not_found(partial(queue.get_batch, id)):
-                jobs = _list_succeeded_jobs(id, batch["counts"][SUCCEEDED], queue)
-                finished.update(_fetch_outcomes_oldest_first(jobs, queue))
-            else:
-                deleted.append(id)
-        if deleted:
-            _check_deleted_dependencies(deleted, dependent, queue)
+    if finished is None:  # At least one ID is a batch or has been deleted.
+        finished, unfinished = _fetch_outcomes_one_by_one(dependencies, queue, dependent)
+    else:
+        unfinished = [id for id in dependencies if id not in finished]
+    if unfinished and _was_retried(dependent, queue):
+        raise NotFinished(
+            f"job {dependent} was retried, and lacks the results of its unfinished "
+            f"{_describe_dependencies(unfinished)}. If it runs out of attempts, retry {dependent} again, "
+            "which makes it wait for its unfinished dependencies"
+        )
     return {id: decode_job_result(queue, outcome) for id, outcome in finished.items() if "result" in outcome}
 
 
+def _fetch_outcomes_one_by_one(
+    dependencies: Sequence[str], queue: "JobQueue", dependent: str
+) -> "tuple[dict[str, JobOutcome], list[str]]":
+    """Return the outcomes by job ID, and the IDs of the unfinished jobs and batches among `dependencies`."""
+    finished = {}
+    unfinished = []
+    deleted = []
+    for id in dependencies:
+        if (outcome := _call_unless_not_found(partial(queue.wait, [id], NO_WAIT))) is not None:
+            finished.update(outcome)
+            if not outcome:
+                unfinished.append(id)
+        elif batch := _call_unless_not_found(partial(queue.get_batch, id)):
+            jobs = _list_succeeded_jobs(id, batch["counts"][SUCCEEDED], queue)
+            finished.update(_fetch_outcomes_oldest_first(jobs, queue))
+            if not batch["is_finished"]:
+                unfinished.append(id)
+        else:
+            deleted.append(id)
+    if deleted:
+        _check_deleted_dependencies(deleted, dependent, queue)
+    return finished, unfinished
+
+
 def _fetch_outcomes_oldest_first(jobs: Sequence[str], queue: "JobQueue") -> "dict[str, JobOutcome]":
-    outcomes = queue.wait(jobs, 0.0)  # Its order depends on how many results fit into each response.
+    outcomes = queue.wait(jobs, NO_WAIT)  # Its order depends on how many results fit into each response.
     return {id: outcomes[id] for id in sorted(outcomes)}  # IDs sort in submission order.
+
+
+def _was_retried(job: str, queue: "JobQueue") -> bool:
+    """Return True if the job's history shows a manual retry. An application's mock queue may supply no history."""
+    if not job or not hasattr(queue, "get"):
+        return False
+    details = _call_unless_not_found(partial(queue.get, job))
+    return isinstance(details, dict) and any(row["event"] == "retried" for row in details.get("history", ()))
 
 
 def _check_deleted_dependencies(deleted: Sequence[str], dependent: str, queue: "JobQueue") -> None:

@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterable
 
 import pytest
 
-from glassraft import ResultsGone
+from glassraft import NotFinished, ResultsGone
 from tests.client.workflow_driver import run_seed
 from tests.client.workflow_steps import FAILED, UNFINISHED, Step
 
@@ -187,11 +187,16 @@ def no_job_can_start_after_its_deadline(step: Step) -> None:
 
 
 @promise
-def results_are_those_of_the_succeeded_dependencies_or_raise_if_one_is_gone(step: Step) -> None:
+def results_are_those_of_the_succeeded_dependencies_unless_one_is_gone_or_a_retried_job_is_early(step: Step) -> None:
     view = step.before
     for job, results in step.call.results.items():
         expected = {each: f"result of {each}" for each in view.inputs(job) if view.state(each) == "succeeded"}
-        assert results == (ResultsGone if view.deleted & expected.keys() else expected), job
+        if view.deleted & expected.keys():
+            assert results is ResultsGone, job
+        elif job in view.ever_retried and view.unfinished_dependencies(job):
+            assert results is NotFinished, job
+        else:
+            assert results == expected, job
 
 
 @promise
@@ -242,6 +247,7 @@ def count_situations(step: Step) -> dict[str, int]:
         "runs after a failure": [job for job in released - after.overrides.keys() if after.failed_dependencies(job)],
         "results omit a failure": [job for job in call.results if before.failed_dependencies(job)],
         "results are gone": [job for job in call.results if call.results[job] is ResultsGone],
+        "results are early": [job for job in call.results if call.results[job] is NotFinished],
         "explained": call.explanations,
         "pruned": after.deleted - before.deleted if after.now_ms > before.now_ms else [],
     }

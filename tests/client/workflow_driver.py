@@ -5,7 +5,7 @@ from collections.abc import Callable, Sequence
 from random import Random
 from typing import Any
 
-from glassraft import CurrentJob, Fault, JobDetails, JobQueue, JobSummary, ResultsGone, chain, group
+from glassraft import CurrentJob, Fault, JobDetails, JobQueue, JobSummary, NotFinished, ResultsGone, chain, group
 from glassraft.testing import ManualClock, isolated_queue
 from tests.client.workflow_steps import FAILED, UNFINISHED, Call, Step, View
 
@@ -181,11 +181,11 @@ class RandomUser:
             self.queue.fail(job, self.claims[job]["token"], "broken", retry=retry)
             self.record(Call(f"fail({job}, {retry=})"))
 
-    def results(self, job: str) -> dict[str, Any] | type[ResultsGone]:
+    def results(self, job: str) -> dict[str, Any] | type[ResultsGone | NotFinished]:
         try:
             return dict(CurrentJob.of(self.claims[job], None).results())
-        except ResultsGone:
-            return ResultsGone
+        except (ResultsGone, NotFinished) as error:
+            return type(error)
 
     # An operator's calls
 

@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-from glassraft import BatchDetails, JobDetails, ResultsGone
+from glassraft import BatchDetails, JobDetails, NotFinished, ResultsGone
 
 FAILED = ("dead", "cancelled")
 UNFINISHED = ("waiting", "scheduled", "ready", "running")
@@ -84,7 +84,7 @@ class Call:
     by_filter: bool = False
     restores: bool = False
     is_last: bool = False
-    results: dict[str, Mapping[str, Any] | type[ResultsGone]] = field(default_factory=dict)
+    results: dict[str, Mapping[str, Any] | type[ResultsGone | NotFinished]] = field(default_factory=dict)
     explanations: dict[str, str] = field(default_factory=dict)
 
 
