@@ -356,7 +356,9 @@ class LeaderSearch:
         if self.in_doubt:
             return OutcomeUnknown(f"the outcome of {self._method} is unknown: {message}; it may still take effect")
         done = "submitted" if self._method.startswith("Submit") else "done" if self._is_write else "read"
-        return kind(f"{message}; nothing was {done}")
+        error = kind(f"{message}; nothing was {done}")
+        error._reason = message
+        return error
 
     def _count_voters(self, nodes: Sequence[int]) -> int:
         """Return the number of distinct voters among `nodes`. A node that has not reported its ID counts as a voter."""

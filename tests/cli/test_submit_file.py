@@ -22,6 +22,7 @@ from glassraft.embedded.transport import EmbeddedTransport
 from glassraft.errors import BadArgument, NoQuorum, OutcomeUnknown
 from glassraft.jobqueue.commands.job_options import JOB_OPTION_VALIDATORS
 from glassraft.jobqueue.validators import SizeLimits
+from glassraft.rpc.leader_search import LeaderSearch
 from glassraft.rpc.xmlrpc_faults import Fault
 from glassraft.tasks import job_specs
 from glassraft.tasks.job_specs import split_by_request_size_limit
@@ -414,3 +415,13 @@ def test_file_that_exceeds_the_memory_is_rejected_with_a_remedy(
     monkeypatch.setattr("glassraft.util.text_file_decoding.read_bytes", Mock(side_effect=MemoryError))
     assert main(["submit", "--from", "huge.jsonl"]) == 2
     assert "huge.jsonl: the jobs do not fit into memory, so none was submitted" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize("accepted_commands", [0, 1])
+def test_outage_reports_that_nothing_was_submitted_only_if_that_is_true(transport, file, capsys, accepted_commands):
+    outage = LeaderSearch.make_error(Mock(in_doubt=False, _method="SubmitMany"), "no leader")
+    transport.failures = [(None, True)] * accepted_commands + [(outage, False)]
+    assert main(["submit", "--from", str(file)]) == 3
+    errors = capsys.readouterr().err
+    assert "no leader" in errors
+    assert ("nothing was submitted" in errors) == (not submitted_args(transport))

@@ -102,7 +102,7 @@ def test_cli_wait_explains_once_why_job_is_waiting(
     def interrupted(*_: object) -> None:
         raise KeyboardInterrupt
 
-    monkeypatch.setattr(queue, "wait", interrupted)
+    monkeypatch.setattr(queue, "finishing", interrupted)
     with pytest.raises(KeyboardInterrupt):
         inspect_jobs.wait_for_jobs(queue, [job], None)
     assert capsys.readouterr().err.startswith(f"job {job} was not cancelled: ")

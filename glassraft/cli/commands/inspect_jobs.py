@@ -4,6 +4,7 @@ import argparse
 import sys
 import time
 from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager
 from dataclasses import asdict
 from functools import partial
 from itertools import islice
@@ -20,7 +21,13 @@ from glassraft.cli.job_lookup import find_job_id
 from glassraft.cli.options import CommandRegistry, parse_duration
 from glassraft.client.client import JobQueue, NotFinished
 from glassraft.client.job_search import iter_pages
-from glassraft.client.wait_for_jobs import describe_wait_reason, recheck_job_after_timeout, unwrap_job_result
+from glassraft.client.wait_for_jobs import (
+    MAX_LONG_POLL_S,
+    describe_wait_reason,
+    recheck_job_after_timeout,
+    unwrap_job_result,
+)
+from glassraft.errors import NoQuorum
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.commands.job_filters import FILTER_DESCRIPTIONS, TEXT_FILTERS
 from glassraft.jobqueue.states import READY, SCHEDULED, STATES, SUCCEEDED, WAITING
@@ -200,22 +207,40 @@ def wait_for_jobs(queue: JobQueue, jobs: Sequence[str], within_s: float | None) 
 
     On Ctrl-C, print a reminder that the jobs continue.
     """
-    first_s = SHOW_JOB_WAIT_REASON_AFTER_S if within_s is None else min(within_s, SHOW_JOB_WAIT_REASON_AFTER_S)
+    waiting = dict.fromkeys(ids.format_job_id(ids.parse_job_id(job)) for job in jobs)
+    finished: dict[str, JobOutcome] = {}
+    must_explain = within_s is None or within_s > SHOW_JOB_WAIT_REASON_AFTER_S
+    explain_at = time.monotonic() + SHOW_JOB_WAIT_REASON_AFTER_S
+
+    def choose_poll_s() -> float:
+        return SHOW_JOB_WAIT_REASON_AFTER_S / 2 if must_explain else MAX_LONG_POLL_S
+
     try:
-        finished = queue.wait(jobs, first_s)
-        unfinished = [job for job in jobs if ids.format_job_id(ids.parse_job_id(job)) not in finished]
-        if unfinished and first_s != within_s:
-            if reason := describe_wait_reason(queue, unfinished[0]):
-                print(
-                    console.escape_to_single_line(f"job {unfinished[0]} is waiting. {reason}"),
-                    file=sys.stderr,
-                    flush=True,
-                )
-            finished |= queue.wait(unfinished, None if within_s is None else within_s - first_s)
+        for outcomes in queue.finishing(waiting, within_s, choose_poll_s):
+            finished |= {outcome["id"]: outcome for outcome in outcomes}
+            if waiting and must_explain and time.monotonic() >= explain_at:
+                _print_wait_reason(queue, next(iter(waiting)))
+                must_explain = False
         return finished
     except KeyboardInterrupt:
         notice = f"job {jobs[0]} was not cancelled" if len(jobs) == 1 else f"the {len(jobs)} jobs were not cancelled"
         print(f"{notice}: use `wait` to resume waiting, or `cancel` to cancel", file=sys.stderr)
+        raise
+
+
+def _print_wait_reason(queue: JobQueue, job: str) -> None:
+    if reason := describe_wait_reason(queue, job):
+        print(console.escape_to_single_line(f"job {job} is waiting. {reason}"), file=sys.stderr, flush=True)
+
+
+@contextmanager
+def report_submission_on_outage(jobs: Sequence[str]) -> Iterator[None]:
+    """Name the submitted jobs if an outage ends the wait for them, so that the user does not submit them again."""
+    try:
+        yield
+    except NoQuorum:
+        subject = f"job {jobs[0]} was" if len(jobs) == 1 else f"{len(jobs):,} jobs ({jobs[0]} to {jobs[-1]}) were"
+        print(f"{subject} submitted and may still run: use `wait` or `list` to see the outcome", file=sys.stderr)
         raise
 
 

@@ -6,7 +6,7 @@ from contextlib import suppress
 from typing import Any, Final
 
 from glassraft.cli import options as args
-from glassraft.cli.commands.inspect_jobs import wait_and_print_result
+from glassraft.cli.commands.inspect_jobs import report_submission_on_outage, wait_and_print_result
 from glassraft.cli.commands.submit_file import submit_from_file
 from glassraft.cli.csv_file.settings import add_csv_options
 from glassraft.cli.format.output import print_as_json_or_text, print_warning
@@ -63,7 +63,8 @@ def _submit_command(options: argparse.Namespace) -> int:
             return 0
         if not options.json and job.how == "new":
             print(f"submitted {job}", file=sys.stderr)
-        return wait_and_print_result(queue, job, options)
+        with report_submission_on_outage([job]):
+            return wait_and_print_result(queue, job, options)
 
 
 def _warn_about_flags_without_effect(options: argparse.Namespace) -> None:

@@ -17,6 +17,7 @@ from typing import Any
 
 from glassraft.cli import exit_codes
 from glassraft.cli import options as args
+from glassraft.cli.commands.inspect_jobs import report_submission_on_outage
 from glassraft.cli.csv_file.encoding import decode_csv
 from glassraft.cli.csv_file.jobs import read_csv_jobs
 from glassraft.cli.csv_file.settings import CsvSettings
@@ -29,7 +30,7 @@ from glassraft.cli.submit_resume_journal import JOURNAL_SUFFIX, SubmitJournal
 from glassraft.cli.task_call_parsing import parse_kwargs, resolve_task_name, warn_about_unknown_tasks
 from glassraft.cli.task_modules import load_tasks
 from glassraft.client.client import JobQueue
-from glassraft.errors import BadArgument
+from glassraft.errors import BadArgument, NoQuorum
 from glassraft.jobqueue.canonical_json import encode_in_order
 from glassraft.jobqueue.states import SUCCEEDED
 from glassraft.jobqueue.validators import SizeLimits
@@ -133,10 +134,12 @@ def _submit_jobs_resumably(
                 ids += journal.record_and_submit_jobs(queue, command, list(payloads))
                 first += len(command)
                 progress.set_completed_count(first)
-    except BaseException:
+    except BaseException as error:
         if journal.submitted_count or journal.unanswered_submission:
             resume_hint = "; running the same command again resumes automatically" if journal.is_persistent else ""
             print(f"{journal.describe_progress()}{resume_hint}", file=sys.stderr)
+            if isinstance(error, NoQuorum) and error._reason:
+                raise type(error)(error._reason) from error
         raise
     if journal.duplicate_key_count:
         print(f"{journal.duplicate_key_count} of the jobs already existed with the same key", file=sys.stderr)
@@ -157,7 +160,8 @@ def _dependency_index_to_reference(position: int, ids: Sequence[str]) -> str | i
 
 
 def _wait_for_jobs(queue: JobQueue, ids: list[str], options: argparse.Namespace) -> int:
-    finished = queue.wait(ids, options.within)
+    with report_submission_on_outage(ids):
+        finished = queue.wait(ids, options.within)
     outcomes = [finished[id] for id in dict.fromkeys(ids) if id in finished]
     print_as_json_or_text(options, outcomes, jobs.format_finished_jobs)
     if len(outcomes) < len(set(ids)):
