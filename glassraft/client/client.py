@@ -79,6 +79,7 @@ from glassraft.tasks.job_specs import (
     job_to_wire,
     normalise_job_spec,
 )
+from glassraft.tasks.real_numbers import to_builtin_number
 from glassraft.tasks.tracing import add_trace_context, add_trace_context_lazily
 from glassraft.tasks.typed_calls import encode_changed_arguments
 from glassraft.util.keyword_aliases import alias_of, resolve_aliases
@@ -157,8 +158,8 @@ class JobQueue(WaitMixin, BulkOperationsMixin, WorkerApiMixin):
         """
         if not 60 <= session_ttl_s <= 86_400:
             raise BadArgument(f"session_ttl_s must be from 60 to 86400, not {session_ttl_s}")
-        self._transport = _make_transport(nodes, timeout_s)
-        self._session_client = SessionClient(self._transport, session_ttl_s)
+        self._transport = _make_transport(nodes, to_builtin_number(timeout_s))
+        self._session_client = SessionClient(self._transport, to_builtin_number(session_ttl_s))
         # Coalesce only for a cluster: an in-process queue may run jobs during a call.
         if isinstance(self._transport, LeaderClient | DefaultClusterTransport):
             self._submit_coalescer = SubmitCoalescer(self._session_client)
@@ -716,7 +717,7 @@ class JobQueue(WaitMixin, BulkOperationsMixin, WorkerApiMixin):
     # Transport
 
     def _call_read_only_rpc(self, method: str, *params: Any, max_timeout_s: float = math.inf) -> dict[str, Any]:
-        timeout_s = min(max_timeout_s, self._transport.timeout_s)
+        timeout_s = min(to_builtin_number(max_timeout_s), self._transport.timeout_s)
         response: dict[str, Any] = self._transport.call(method, *params, timeout_s=timeout_s, changes=False)
         return response
 

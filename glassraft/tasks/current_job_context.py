@@ -20,6 +20,7 @@ from glassraft.tasks.default_queue import queue_of_job, use_worker_client_as_fal
 from glassraft.tasks.dependency_results import fetch_dependency_results
 from glassraft.tasks.job_handle import Progress
 from glassraft.tasks.job_specs import build_job_spec
+from glassraft.tasks.real_numbers import to_builtin_number
 from glassraft.tasks.tracing import add_trace_context
 from glassraft.util.at_fork import init_now_and_after_fork
 
@@ -30,6 +31,9 @@ if TYPE_CHECKING:
 
 P = ParamSpec("P")
 R = TypeVar("R")
+
+_PROGRESS_TOLERANCE: Final = 0.001
+"""How far progress may lie outside 0 to 1. This covers the rounding error of a sum of 10,000 32-bit floats."""
 
 
 class WorkerChannel(Protocol):
@@ -202,6 +206,7 @@ class CurrentJob:
 
         Raises:
             ResultsGone: A job that had succeeded has been pruned or purged.
+            NotFinished: This job was retried manually, and a dependency is unfinished.
             NoQueue: Neither a default queue nor the worker's queue is available.
         """
         return fetch_dependency_results(self.after, get_queue_of_job(self), self.id) if self.after else {}
@@ -230,17 +235,26 @@ class CurrentJob:
         outcome of the attempt.
 
         Args:
-            fraction: Fraction of the work that is done, from 0 to 1, or None to report only a note.
+            fraction: Fraction of the work that is done, from 0 to 1, or None to report only a note. A rounding
+                error of up to 0.001 at either end is ignored.
             note: A status message, which is truncated to 200 characters.
 
         Raises:
             BadArgument: `fraction` is not a number from 0 to 1, or `note` is not a string.
         """
-        if fraction is not None and (type(fraction) not in (int, float) or not 0 <= fraction <= 1):
-            raise BadArgument(f"a job's progress must be a number from 0 to 1, not {fraction!r}")
+        if fraction is not None:
+            fraction = _normalise_fraction(fraction)
         if not isinstance(note, str):
             raise BadArgument(f"a progress note must be a string, not {note!r}")
         self._channel.report_progress(Progress(fraction, note[:MAX_PROGRESS_NOTE_LENGTH]))
+
+
+def _normalise_fraction(fraction: object) -> float:
+    """Return reported progress as a number from 0 to 1, which the nodes require, or raise `BadArgument`."""
+    number: float = to_builtin_number(fraction)
+    if type(number) not in (int, float) or not -_PROGRESS_TOLERANCE <= number <= 1 + _PROGRESS_TOLERANCE:
+        raise BadArgument(f"a job's progress must be a number from 0 to 1, not {fraction!r}")
+    return min(max(number, 0.0), 1.0)
 
 
 def _ms_to_seconds(ms: int | None) -> float | None:

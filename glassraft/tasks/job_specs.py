@@ -29,6 +29,7 @@ from glassraft.jobqueue.time_parsing import (
 from glassraft.jobqueue.validators import DEFAULT_COMMAND_SIZE_LIMITS, normalise_name
 from glassraft.tasks.callables import get_signature
 from glassraft.tasks.job_handle import JobId
+from glassraft.tasks.real_numbers import to_builtin_number
 from glassraft.tasks.typed_calls import (
     TASKS_BY_NAME,
     encode_handler_arguments,
@@ -84,11 +85,12 @@ def instant_to_ms(value: Instant) -> int:
             value = value.timestamp()
         except (ValueError, OverflowError, OSError) as error:  # For example, datetime.max east of Greenwich.
             raise BadArgument(f"{value} cannot be converted to a timestamp: {error}") from None
-    reject_epoch_milliseconds(value)
+    reject_epoch_milliseconds(to_builtin_number(value))
     return _seconds_to_ms(value, "a datetime")
 
 
 def _seconds_to_ms(seconds: float, alternative_type: str) -> int:
+    seconds = to_builtin_number(seconds)
     if type(seconds) not in (int, float) or not 0 <= seconds < 1e12:
         raise BadArgument(f"expected a non-negative number of seconds or {alternative_type}, not {seconds!r}")
     return round(seconds * 1_000)
@@ -101,7 +103,7 @@ def time_option_to_ms(name: str, value: Any) -> int:
             return duration_to_ms(value)
         if isinstance(value, str):
             value = check_timestamp_not_too_old(parse_timestamp(value))
-        reject_yyyymmdd_integer(value)
+        reject_yyyymmdd_integer(to_builtin_number(value))
         return instant_to_ms(value)
     except BadArgument as error:
         raise BadArgument(f"{name}: {error}") from None

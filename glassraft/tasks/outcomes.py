@@ -4,9 +4,8 @@ They do not derive from `GlassraftError`, so a task that catches client errors d
 invocation.py converts them to outcomes.
 """
 
-from numbers import Real
-
 from glassraft.tasks.job_specs import Duration, duration_to_ms
+from glassraft.tasks.real_numbers import to_builtin_number
 
 
 class Snooze(Exception):
@@ -34,7 +33,8 @@ class Snooze(Exception):
             BadArgument: `seconds` is not a valid duration.
         """
         # Validate here, so that an invalid delay fails the task instead of the code that reports it.
-        if isinstance(seconds, Real):
+        seconds = to_builtin_number(seconds)
+        if isinstance(seconds, int | float):
             seconds = 0.0 if seconds < 0 else float(seconds)
         self.seconds = duration_to_ms(seconds) / 1_000
         super().__init__(reason or f"snoozed for {self.seconds:g} s")

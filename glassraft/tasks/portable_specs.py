@@ -14,6 +14,7 @@ from typing import Any
 from glassraft.errors import BadArgument
 from glassraft.jobqueue.canonical_json import encode_in_order
 from glassraft.tasks.job_specs import encode_job_as_json, normalise_job_spec
+from glassraft.tasks.real_numbers import to_builtin_number
 from glassraft.tasks.typed_calls import (
     EncodedArguments,
     EncodedHandlerArguments,
@@ -82,5 +83,5 @@ def _copy_value(value: Any) -> Any:
         return value.total_seconds()
     if isinstance(value, datetime):
         return value.timestamp()
-    copy = json.loads(encode_in_order(value))
+    copy = json.loads(encode_in_order(to_builtin_number(value)))
     return type(value)(copy) if isinstance(value, EncodedArguments | EncodedHandlerArguments) else copy

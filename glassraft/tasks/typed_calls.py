@@ -5,8 +5,12 @@ if it is untyped or is not registered in this process. pydantic_codec.py does th
 only when a typed task is defined.
 """
 
+import math
 from collections.abc import AsyncGenerator, Generator, Mapping
+from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Final
+
+from glassraft.tasks.real_numbers import to_builtin_number
 
 if TYPE_CHECKING:
     from glassraft.client.client import JobQueue
@@ -86,5 +90,17 @@ def suggest_typed_task(value: object) -> str:
     """Return the remedy to append to the message that rejects an untyped task's argument or result as not JSON."""
     if isinstance(value, Generator | AsyncGenerator):
         return "; use a list instead of a generator"
+    with suppress(RecursionError):
+        if _contains_nan_or_infinity(value):  # A typed task would reject it too.
+            return "; replace NaN and infinity with None or a string"
     by_hand = 'call its model_dump(mode="json")' if hasattr(value, "model_dump") else "convert it to JSON values"
     return f"; annotate the function and use @task(typed=True), or {by_hand}"
+
+
+def _contains_nan_or_infinity(value: object) -> bool:
+    if isinstance(value, dict):
+        value = list(value.values())
+    if isinstance(value, list | tuple):
+        return any(_contains_nan_or_infinity(each) for each in value)
+    number = to_builtin_number(value)
+    return isinstance(number, float) and not math.isfinite(number)
