@@ -26,6 +26,7 @@ from glassraft.tasks.annotations import AnnotationScope, replace_iterable_with_l
 from glassraft.tasks.callables import get_signature, iter_layers
 from glassraft.tasks.current_job_context import current_job
 from glassraft.tasks.dropped_fields import DroppedFieldFinder
+from glassraft.tasks.numpy_integers import encode_without_rounding
 
 LOGGER: Final = logging.getLogger("glassraft.tasks")
 
@@ -50,7 +51,7 @@ class ValueCodec(NamedTuple):
             if _is_plain_json(value):
                 _check_not_mistaken_for_timestamp(value, self.decode(value))
                 return value
-            return self._serialize_in_any_form(self.adapter.validate_python(value, by_name=True))
+            return encode_without_rounding(self._validate_and_serialize, value)
         except ValidationError as error:
             raise BadArgument(_summarise(error)) from None
         except RecursionError:
@@ -63,6 +64,9 @@ class ValueCodec(NamedTuple):
             return self.adapter.validate_json(encode_in_order(value), by_alias=True, by_name=True)
         except ValidationError as error:
             raise BadArgument(_summarise(error)) from None
+
+    def _validate_and_serialize(self, value: Any) -> Any:
+        return self._serialize_in_any_form(self.adapter.validate_python(value, by_name=True))
 
     def _serialize_in_any_form(self, value: Any) -> Any:
         """Return the first JSON form from which the value can be rebuilt, or raise the error of the usual form."""
@@ -253,6 +257,8 @@ def describe_change(sent: Any, received: Any, path: str = "") -> str:
     of an ambiguous union becomes another member, a date under `Any` becomes a string, and a secret becomes asterisks.
     Typed tasks reject such values. The sentence names fields and types but no values, which may be confidential.
     """
+    if type(sent) in _JSON_SCALAR_TYPES and type(sent) is type(received) and sent == received:  # The common case.
+        return ""
     if isinstance(sent, Iterator):  # Serialization has consumed it.
         return ""
     parts = _pair_parts(sent, received)
