@@ -4,8 +4,10 @@ After a majority confirms its leadership, the leader copies the queue on a separ
 a snapshot. The copy is stored next to the queue file until the client has read it or stops reading.
 """
 
+import math
 import secrets
 import threading
+import time
 from typing import Any, Final
 
 from glassraft.errors import BadArgument
@@ -21,8 +23,11 @@ CHUNK_BYTES: Final = 1024 * 1024
 BACKUP_READY_POLL_TIMEOUT_S: Final = 1.0
 """Seconds that ReadBackup waits for a backup that is still being created. The client then calls again."""
 
-UNREAD_BACKUP_EXPIRY_S: Final = 10.0
-"""Seconds without a read after which a backup is deleted, so that another can be created."""
+UNREAD_BACKUP_EXPIRY_S: Final = 120.0
+"""Seconds without a read after which a backup is deleted. One chunk takes about 90 s at 128 kbit/s."""
+
+REPLACEABLE_AFTER_S: Final = 10.0
+"""Seconds without a read after which a new backup may replace this one, whose client has probably stopped."""
 
 STOP_TIMEOUT_S: Final = 5.0
 
@@ -38,6 +43,7 @@ class _Backup:
         self._read_activity = threading.Event()
         self._failure: Fault | None = None
         self._is_needed = True
+        self.idle_since = math.inf  # A backup is not idle while it is being created.
         self.is_deleted = False
         self._thread = threading.Thread(target=self._create_then_delete_when_idle, name="backup", daemon=True)
         self._thread.start()
@@ -50,6 +56,7 @@ class _Backup:
             self._serving.check_error_for_damage(error)  # if it is damage, the client starts again on another node
             name = "full" if isinstance(error, DiskFailed) else "internal"
             self._failure = Fault.named(name, f"the backup failed: {error}")
+        self.idle_since = time.monotonic()
         self._creation_finished.set()
         while self._is_needed and self._read_activity.wait(UNREAD_BACKUP_EXPIRY_S):
             self._read_activity.clear()
@@ -63,6 +70,7 @@ class _Backup:
         if self._failure is not None:
             self._discard()
             raise self._failure
+        self.idle_since = time.monotonic()
         snapshot = self._snapshot
         if not 0 <= offset <= snapshot.size:
             raise BadArgument(f"offset must be from 0 to {snapshot.size}, not {offset}")
@@ -102,6 +110,8 @@ class BackupRpcHandlers:
         """
         await_read_barrier(self._backend, Completion())
         with self._lock:
+            if self._latest is not None and time.monotonic() - self._latest.idle_since > REPLACEABLE_AFTER_S:
+                self._latest.close()
             if self._latest is not None and not self._latest.is_deleted:
                 raise Fault.named("busy", f"n{self._backend.id} is busy with another backup; try again later")
             self._latest = _Backup(self._backend)
@@ -113,8 +123,8 @@ class BackupRpcHandlers:
         The response also has the `size` and `sha256` (hex) of the whole SQLite file. A `size` of 0 means that the
         backup is not ready, so call again. The fault is `full` if the node has no disk space for it.
 
-        A read at the end of the file returns no data and discards the backup. The node also discards it after 10 s
-        without a read, and then responds with `not_found`.
+        A read at the end of the file returns no data and discards the backup. The node also discards it after 120 s
+        without a read, or after 10 s if another backup is requested, and then responds with `not_found`.
         """
         latest = self._latest
         if latest is None or latest.id != backup or latest.is_deleted:
