@@ -168,8 +168,12 @@ class Connection(xmlrpc.client.Transport):
     ) -> Any:
         """Call a method on the server and return its result.
 
-        The call times out after `timeout_s` seconds (never, if None), or earlier if `silence` gives up. To allow
-        for slow links, progress in either direction extends the timeout, up to `max_duration_s` in total.
+        The call times out after `timeout_s` seconds (never, if None), or earlier if `silence` gives up. The TCP and
+        TLS handshakes of a new connection each have their own limit, of at most `timeout_s`. The timeout therefore
+        needs to cover only one round trip, and a silent server uses it up only once.
+
+        With `max_duration_s`, progress in either direction extends the timeout, to allow for slow links. The whole
+        call, including connecting, is then limited to the greater of the two values.
 
         Raises the server's `Fault`, `BadArgument` if a parameter cannot be encoded, or `ConnectionFailed`, after
         which the next call reconnects.
@@ -197,8 +201,12 @@ class Connection(xmlrpc.client.Transport):
         if self._socket is not None and self._is_socket_unusable(self._socket, now):
             self.close()
         self.connect(timeout_s)
-        self._deadline = None if timeout_s is None else now + timeout_s
-        self._deadline_extension = None if timeout_s is None else (timeout_s, now + max(timeout_s, max_duration_s))
+        if timeout_s is None:
+            self._deadline = self._deadline_extension = None
+        else:
+            counted_from = now if max_duration_s else time.monotonic()
+            self._deadline_extension = timeout_s, counted_from + max(timeout_s, max_duration_s)
+            self._extend_deadline()
         self._write(message, self._iter_request_chunks(message))
         return self._receive_next_result()
 
@@ -282,7 +290,7 @@ class Connection(xmlrpc.client.Transport):
         return is_delivering
 
     def _extend_deadline(self) -> None:
-        """Extend the current call's deadline because bytes were sent or received."""
+        """Extend the current call's deadline because it has connected, or has sent or received bytes."""
         if self._deadline_extension is not None:
             timeout_s, latest = self._deadline_extension
             self._deadline = min(time.monotonic() + timeout_s, latest)
@@ -404,7 +412,7 @@ class Connection(xmlrpc.client.Transport):
 def call_once(
     address: tuple[str, int], method: str, *params: Any, timeout_s: float, access: ClientCredentials = NO_CREDENTIALS
 ) -> Any:
-    """Make one call on a new connection. `timeout_s` limits both the connection attempt and the call."""
+    """Make one call on a new connection. `timeout_s` limits each handshake and the call separately."""
     with contextlib.closing(Connection(*address, connect_timeout_s=timeout_s, access=access)) as connection:
         return connection.call(method, *params, timeout_s=timeout_s)
 

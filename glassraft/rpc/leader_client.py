@@ -41,7 +41,7 @@ LEADER_CHECK_INTERVAL_S = 0.1
 LEADER_CHECK_TIMEOUT_S = 0.25
 
 DISTANT_PING_TIMEOUT_S = 1.0
-"""Seconds for a Ping after an attempt has timed out. It allows three round trips of 300 ms: TCP, TLS and the call."""
+"""Seconds for a Ping after an attempt has timed out. The TCP and TLS handshakes each get as long again."""
 
 MEMBER_REFRESH_INTERVAL_S = 10.0
 """Seconds between an active client's requests for the current member list."""
@@ -211,25 +211,30 @@ class LeaderClient:
         return KeepWaitingPolicy(delay_s, LEADER_CHECK_INTERVAL_S, partial(self._is_still_leader, node, deadline))
 
     def _is_still_leader(self, silent_node: int, deadline: float) -> bool:
-        """Ping the other nodes, and return False if one of them is the leader of the highest term that they report."""
-        replies = [reply for _, reply in self._ping_others(silent_node, LEADER_CHECK_TIMEOUT_S, deadline)]
+        """Ping the other nodes, and return False if one of them is the leader of the highest term that they report.
+
+        The silent node's response is not read during these Pings, so they get no extra time for connecting.
+        """
+        pings = self._ping_others(silent_node, LEADER_CHECK_TIMEOUT_S, deadline, max_ping_s=LEADER_CHECK_TIMEOUT_S)
+        replies = [reply for _, reply in pings]
         highest_term = max((reply.get("term", 0) for reply in replies), default=0)
         if highest_term == self._led_terms.get(silent_node):
             return True  # A term has one leader, which may have replied under another address.
         return not any(_is_current_leader(reply, highest_term) for reply in replies)
 
     def _ping_others(
-        self, silent_node: int, timeout_s: float, deadline: float
+        self, silent_node: int, timeout_s: float, deadline: float, max_ping_s: float = math.inf
     ) -> Iterator[tuple[int, Mapping[str, Any]]]:
         """Yield each other node that knows a leader, with its reply, including nodes added during the iteration.
 
         The Pings use at most half of the time until `deadline`, which leaves the rest for the leader's response.
+        Unlike `timeout_s`, `max_ping_s` includes connecting.
         """
         halfway = (time.monotonic() + deadline) / 2
         for node, _ in enumerate(self.known_nodes.nodes):
             if node == silent_node:
                 continue
-            reply = self._ping(node, timeout_s, halfway)
+            reply = self._ping(node, timeout_s, min(halfway, time.monotonic() + max_ping_s))
             if reply and reply.get("leader_id") != 0:  # Without PreVote, a partitioned node has the highest term.
                 yield node, reply
 
@@ -237,11 +242,13 @@ class LeaderClient:
         self, node: int, timeout_s: float, deadline: float, silence: KeepWaitingPolicy | None = None
     ) -> Mapping[str, Any]:
         """Return a node's reply to Ping, or an empty mapping if none arrives within `timeout_s` and by `deadline`."""
-        timeout_s = min(timeout_s, deadline - time.monotonic())
-        if timeout_s <= 0:
+        remaining_s = deadline - time.monotonic()
+        if remaining_s <= 0:
             return {}
         try:
-            reply: Mapping[str, Any] = self.connection(node).call("Ping", timeout_s=timeout_s, silence=silence)
+            reply: Mapping[str, Any] = self.connection(node).call(
+                "Ping", timeout_s=min(timeout_s, remaining_s), max_duration_s=remaining_s, silence=silence
+            )
         except GlassraftError:
             return {}
         if reply.get("role") == "leader" and "term" in reply:

@@ -62,7 +62,7 @@ def fetch_node_status(config: Config, node_id: int, timeout_s: float = RPC_TIMEO
     Args:
         config: The cluster's configuration.
         node_id: The node to query.
-        timeout_s: Seconds to wait for the response.
+        timeout_s: Seconds to wait for the response, and for each of the TCP and TLS handshakes before it.
 
     Raises:
         ConfigError: The node is not configured, or the credentials cannot be loaded.

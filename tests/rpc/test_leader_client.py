@@ -25,6 +25,7 @@ from glassraft.rpc.xmlrpc_faults import Fault
 from glassraft.worker.core.actions import SendClaim
 from glassraft.worker.core.settings import WorkerSettings
 from glassraft.worker.queue_requests import QueueRequests
+from tests.rpc.distant_link import DistantLink
 from tests.rpc.slow_sockets import SlowLinkCredentials, SlowSocket
 from tests.support.forks import run_in_fork
 from tests.support.live_cluster import eventually
@@ -550,6 +551,44 @@ def test_pings_end_at_the_deadline_of_the_call(simulated: SimulatedNodes) -> Non
     with pytest.raises(OutcomeUnknown):
         simulated.act(timeout_s=3.0)
     assert simulated.now == 3.0
+
+
+def test_pings_to_silent_followers_leave_time_for_slow_leader(simulated: SimulatedNodes) -> None:
+    simulated.ping_s = [0.0, math.inf, math.inf]
+    simulated.act_s[0] = 0.5
+    simulated.faults = [Fault.named("no_quorum", "no majority", {"needed": 2})]
+    assert simulated.act(timeout_s=2.0) == 0
+
+
+@pytest.mark.parametrize(("round_trip_s", "limit_s"), [(0.0, 0.8), (0.3, 5.2), (0.4, 6.0)])
+def test_client_leaves_paused_leader_promptly_over_tls(
+    nodes: FakeCluster, monkeypatch: pytest.MonkeyPatch, round_trip_s: float, limit_s: float
+) -> None:
+    link = DistantLink(monkeypatch, round_trip_s)
+    nodes.set_leader(2)
+    nodes.ping_fields = [LEADER, NEW_FOLLOWER, NEW_LEADER]
+    with contextlib.closing(LeaderClient(nodes.addresses, access=link)) as client:
+        client.known_nodes.leader = 0
+        client.connection(0).connect()
+        link.delay_s_by_port[nodes.addresses[0][1]] = math.inf
+        paused_at = link.now
+        assert client.call("Act") == "from 2"
+    assert link.now - paused_at < limit_s
+
+
+def test_connecting_to_distant_followers_does_not_outlast_the_attempt(
+    nodes: FakeCluster, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    link = DistantLink(monkeypatch, round_trip_s=0.2)
+    nodes.set_leader(0)
+    nodes.ping_fields = [LEADER, FOLLOWER, FOLLOWER]
+    five_addresses = [*nodes.addresses, *nodes.addresses[1:]]
+    with contextlib.closing(LeaderClient(five_addresses, access=link)) as client:
+        client.known_nodes.leader = 0
+        client.connection(0).connect()
+        link.delay_s_by_port[nodes.addresses[0][1]] = 0.6
+        assert client.call("Act") == "from 0"
+    assert nodes.called == [0]
 
 
 @pytest.mark.thorough
