@@ -46,6 +46,8 @@ class Claims:
         self._sent_at = self._answered_at = -math.inf
         self._latest_claimed: Sequence[Attempt] = ()
         self._last_refill_size = 0
+        self._max_jobs = DEFAULT_COMMAND_SIZE_LIMITS.max_items
+        """The most jobs that the next claim may request, including those to prefetch."""
         self._has_backlog = False
         """Whether the last claim filled all free slots, so that more jobs are probably ready."""
         self._supports_start = False
@@ -92,7 +94,7 @@ class Claims:
             count = max(0, count - len(self._outbox.unreported))
         if not self.is_in_doubt:  # The jobs of a repeated claim are released, so they need no process.
             count = self._slots.readiness.limit_free_slots(count)
-        count = min(count, DEFAULT_COMMAND_SIZE_LIMITS.max_items)
+        count = min(count, self._max_jobs)
         is_busy = self._has_backlog or self.is_in_doubt or (self._supports_start and self._outbox.has_held_completions)
         prefetch = self._count_jobs_to_prefetch(count) if is_busy else 0
         if not (count or prefetch) or self._is_round_running():
@@ -121,7 +123,7 @@ class Claims:
         if len(self._slots.buffer) > self._last_refill_size:
             return 0  # The buffer holds the jobs of at most two claims, which bounds it in bytes.
         prefetch = self._slots.count_jobs_to_prefetch(self._answered_at - self._sent_at)
-        return min(prefetch, DEFAULT_COMMAND_SIZE_LIMITS.max_items - count)
+        return min(prefetch, self._max_jobs - count)
 
     def _is_round_running(self) -> bool:
         if not self._supports_start or self._slots.occupied.keys().isdisjoint(self._latest_claimed):
@@ -154,10 +156,18 @@ class Claims:
             )
             for job in event.jobs
         ]
+        self._adapt_max_jobs(self.in_flight.count)
         self.in_flight = None
         self.is_in_doubt = False
         self._released_ids.clear()
         return self._latest_claimed
+
+    def _adapt_max_jobs(self, count: int) -> None:
+        """Halve the limit after a late claim, whose jobs might otherwise never arrive in time, or else double it."""
+        if any(attempt.is_lease_in_doubt for attempt in self._latest_claimed):
+            self._max_jobs = max(1, min(count, len(self._latest_claimed)) // 2)
+        else:
+            self._max_jobs = min(2 * self._max_jobs, DEFAULT_COMMAND_SIZE_LIMITS.max_items)
 
     def on_failure(self, event: ClaimFailed) -> None:
         assert self.in_flight is not None

@@ -5,7 +5,7 @@ import pytest
 from glassraft.errors import BadArgument, NoQuorum, OutcomeUnknown
 from glassraft.tasks.attempt_outcome import TOO_LATE_OUTCOME
 from glassraft.worker.core import actions, events
-from tests.support.stepped_worker import OK, PLAIN, PREFETCHED, SUCCESS, SteppedWorker
+from tests.support.stepped_worker import FAILURE, OK, PLAIN, PREFETCHED, STALE, SUCCESS, SteppedWorker
 
 
 def test_idle_worker_sends_a_long_poll_and_needs_no_ticks():
@@ -144,3 +144,52 @@ def test_worker_prefetches_half_as_many_jobs_after_one_was_late(is_late_in_execu
     for attempt in worker.start(PLAIN, PREFETCHED)[::-1]:
         worker.end(attempt, TOO_LATE_OUTCOME if attempt.is_prefetched else SUCCESS)
     assert worker.core.slots.count_jobs_to_prefetch(0.0) == 21
+
+
+def answer_claim_late(worker, *jobs):
+    """Deliver jobs whose leases have expired in transit, and check that none starts."""
+    worker.now += 35
+    attempts = worker.grant(*jobs)
+    for attempt in attempts:
+        assert worker.prepare(attempt) == []
+    while worker.renew(STALE):
+        assert not any(worker.pop_answers())
+    for attempt in attempts:
+        worker.end(attempt, FAILURE)
+    worker.acknowledge()
+
+
+def test_count_is_halved_after_each_late_claim_and_doubled_after_each_timely_one():
+    worker = SteppedWorker(8, prefetch=0)
+    counts = []
+    for _ in range(4):
+        answer_claim_late(worker, *[PLAIN] * worker.claim.count)
+        counts.append(worker.claim.count)
+    for _ in range(4):
+        worker.grant()
+        counts.append(worker.claim.count)
+    assert counts == [4, 2, 1, 1, 2, 4, 8, 8]
+
+
+def test_late_claim_that_left_slots_free_halves_the_number_of_its_jobs():
+    worker = SteppedWorker(100)
+    answer_claim_late(worker, *[PLAIN] * 6)
+    assert worker.claim.count == 3
+
+
+def test_prefetching_does_not_make_up_for_a_halved_count():
+    worker = SteppedWorker(4, prefetch=100)
+    answer_claim_late(worker, *[PLAIN] * 4, *[PREFETCHED] * 20)
+    assert (worker.claim.count, worker.claim.prefetch) == (2, 0)
+
+
+def test_completion_does_not_wait_for_the_slow_claim_that_fills_the_remaining_slots():
+    """Its lease could expire during that claim, and the job would run twice."""
+    worker = SteppedWorker(2)
+    answer_claim_late(worker, PLAIN, PLAIN)
+    [attempt] = worker.start(PLAIN)
+    worker.wait(0.1)
+    assert worker.claim.start
+    worker.end(attempt)
+    worker.wait(1)
+    assert worker.endings() == ["j3 Complete"]

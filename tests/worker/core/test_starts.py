@@ -46,6 +46,16 @@ def test_job_of_a_late_claim_starts_only_if_its_lease_can_be_renewed(job, respon
     assert not worker.renew()
 
 
+def test_one_renewal_confirms_the_leases_of_all_jobs_of_a_late_claim():
+    worker = SteppedWorker(2)
+    worker.now += 13
+    first, second = worker.grant(PLAIN, PLAIN)
+    worker.prepare(first)
+    assert [each.job for each in worker.renew()] == ["j1", "j2"]
+    assert worker.pop_answers() == worker.prepare(second) == [True]
+    assert not worker.renew()
+
+
 @pytest.mark.parametrize(("delay_s", "answers"), [(0.9, [True]), (1.1, [])])
 def test_claim_is_late_after_its_wait_and_the_renewal_interval_of_the_job(delay_s, answers):
     worker = SteppedWorker()
