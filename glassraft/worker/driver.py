@@ -94,7 +94,7 @@ class WorkerDriver:
         if isinstance(event, events.Ended):
             del self._executions[event.attempt]
         if self._lease_process is not None and isinstance(event, events.Tick | events.Claimed):
-            self._lease_process.send_addresses(self._requests.get_changed_addresses())
+            self._lease_process.send_addresses(self._requests.list_addresses())
             self._lease_process.send_heartbeat(self._list_attempts, force=isinstance(event, events.Claimed))
         for action in due:
             self._perform(action)
@@ -140,7 +140,7 @@ class WorkerDriver:
 
     def _prepare(self, attempt: Attempt) -> None:
         execution = self._executions[attempt] = Execution(attempt, self.ask_to_start, self.step)
-        if addresses := self._requests.get_changed_addresses():
+        if addresses := self._requests.list_addresses():
             execution.job = {**execution.job, "node_addresses": addresses}  # for `JobProcessSetup.update_addresses`
         if attempt.job["task"] in self._non_blocking_tasks:
             self._runner.run(execution)

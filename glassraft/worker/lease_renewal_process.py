@@ -25,6 +25,7 @@ from glassraft.rpc.client_credentials import ClientCredentials, NodeAddressesAnd
 from glassraft.rpc.leader_client import LeaderClient
 from glassraft.util.stop_with_parent import block_terminal_signals, hangup_signals_to_handle
 from glassraft.worker.core.attempt import Attempt
+from glassraft.worker.leader_address import adopt_addresses
 from glassraft.worker.queue_client_interface import LOGGER
 
 WORKER_HEARTBEAT_INTERVAL_FRACTION: Final = 1 / 3
@@ -86,7 +87,7 @@ class LeaseRenewalProcess:
             self._last_sent_leases = leases
 
     def send_addresses(self, addresses: Sequence[tuple[str, int]]) -> None:
-        """Send addresses of nodes to the renewal process, unless it already has them."""
+        """Send addresses of nodes, with the leader's first, to the renewal process, unless it already has them."""
         with self._lock:
             if self._process is not None and addresses and addresses != self._cluster.addresses:
                 self._cluster = self._cluster._replace(addresses=addresses)
@@ -145,6 +146,7 @@ def run_lease_process(worker: str, lease_s: str, parent: str) -> None:
         return
     addresses, access = first
     client = LeaderClient([(host, port) for host, port in addresses], access=ClientCredentials.deserialize(access))
+    client.known_nodes.leader = 0
     with JobQueue(client) as queue:
         while True:
             try:
@@ -161,7 +163,7 @@ def run_lease_process(worker: str, lease_s: str, parent: str) -> None:
             if message is None:
                 return
             if isinstance(message, dict):
-                client.known_nodes.add_addresses(message["addresses"])
+                adopt_addresses(client, [(host, port) for host, port in message["addresses"]])
             elif message[2:] == ["add"] and leases:
                 interval_s = min(interval_s, message[0])
                 leases += message[1]

@@ -17,6 +17,7 @@ from glassraft.tasks.registry import Task
 from glassraft.worker.core import actions, events
 from glassraft.worker.core.prefetch_policy import MAX_PREFETCH_BYTES_PER_CLAIM
 from glassraft.worker.core.settings import WorkerSettings
+from glassraft.worker.leader_address import describe_cluster
 from glassraft.worker.queue_client_interface import QueueNamesOrWeights, WorkerQueueClient
 from glassraft.worker.startup_checks import find_modified_task_file
 
@@ -33,7 +34,6 @@ class QueueRequests:
         executor: str,
     ) -> None:
         self._queue = queue
-        self._initial_addresses = getattr(queue, "nodes", ())
         self._queues = queues
         self._tasks = tasks
         self._name = settings.name
@@ -91,10 +91,10 @@ class QueueRequests:
         with suppress(GlassraftError):
             self._queue.tell_end(self._name, self._incarnation)
 
-    def get_changed_addresses(self) -> Sequence[tuple[str, int]]:
-        """Return all known addresses of nodes if the client has learned any since the worker's creation, or else ()."""
-        addresses = getattr(self._queue, "nodes", ())
-        return () if addresses == self._initial_addresses else addresses
+    def list_addresses(self) -> Sequence[tuple[str, int]]:
+        """Return the known addresses of nodes, with the leader's first."""
+        cluster = describe_cluster(self._queue)
+        return () if cluster is None else cluster.addresses
 
     def _describe(self, load: Mapping[str, Any]) -> Mapping[str, Any]:
         return {**self._details, **load, "pid": os.getpid(), "life": self._incarnation}

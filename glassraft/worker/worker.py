@@ -43,6 +43,7 @@ from glassraft.worker.executors.futures_and_dask import ConcurrentFuturesRunner,
 from glassraft.worker.executors.process_executor import ProcessRunner
 from glassraft.worker.executors.process_recycling import ProcessRecyclePolicy
 from glassraft.worker.executors.thread_executor import ThreadRunner
+from glassraft.worker.leader_address import describe_cluster, find_leader_client
 from glassraft.worker.lease_renewal_process import LeaseRenewalProcess
 from glassraft.worker.orphans import JOB_PROCESS_GROUPS
 from glassraft.worker.queue_client_interface import LOGGER, QueueNamesOrWeights, WorkerQueueClient
@@ -178,7 +179,8 @@ class Worker:
         self.slots = concurrency or count_available_cpus()
         self._tasks = dict(tasks)
         _warn_of_substituted_tasks(tasks)
-        nodes, cluster = getattr(queue, "nodes", None), getattr(queue, "cluster", None)
+        nodes = getattr(queue, "nodes", None)
+        cluster = describe_cluster(queue)
         unimportable = find_unimportable_tasks(tasks.values())
         if executor is None:
             executor = THREAD_EXECUTOR if nodes == () or unimportable else _choose_executor_for_this_process()
@@ -192,6 +194,8 @@ class Worker:
         recycle_policy = ProcessRecyclePolicy(max_jobs_per_process, max_memory)
         recycle_policy.validate_limits(has_processes=executor == PROCESS_EXECUTOR)
         setup = JobProcessSetup(registry.modules_of(tasks.values()), hooks, initializer, cluster, recycle_policy)
+        if client := find_leader_client(queue):
+            setup = replace(setup, timeout_s=client.timeout_s)
         self._source_change_warning = SourceChangeWarning(setup.modules)
         self._runner = self._create_job_runner_for_executor(executor, setup)
         has_own_pool = executor in (PROCESS_EXECUTOR, THREAD_EXECUTOR)
@@ -250,7 +254,7 @@ class Worker:
                 pickle.dumps(setup)
             except (pickle.PicklingError, AttributeError, TypeError) as error:
                 raise BadArgument(f"hooks must be module-level functions when jobs run in processes: {error}") from None
-            setup = replace(setup, get_current_cluster=lambda: getattr(self._queue, "cluster", None))
+            setup = replace(setup, get_current_cluster=partial(describe_cluster, self._queue))
             return ProcessRunner(self.slots, setup, is_async, self)
         if isinstance(executor, str) and executor.startswith(dask_cluster.DASK_URL_SCHEME):
             return DaskRunner(executor, setup, self, MainModule.defining(self._tasks.values()))

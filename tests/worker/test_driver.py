@@ -72,7 +72,7 @@ def test_sleeping_main_thread_is_woken_for_an_earlier_deadline(fakes, monkeypatc
 def test_heartbeat_is_forced_before_a_claimed_job_can_hold_the_gil(driver, fakes):
     driver.step(events.Claimed([JOB]))
     driver.step(events.Tick())
-    assert fakes.lease_process.send_addresses.call_args.args == (fakes.requests.get_changed_addresses.return_value,)
+    assert fakes.lease_process.send_addresses.call_args.args == (fakes.requests.list_addresses.return_value,)
     assert [(name, keywords) for name, _, keywords in fakes.method_calls if not name.endswith("addresses")] == [
         ("lease_process.send_heartbeat", {"force": True}),
         ("runner.run", {}),

@@ -249,12 +249,15 @@ from tests.worker import follow_up_tasks
 if __name__ == "__main__":
     known = {each.name: each for each in (sample_tasks.double, sample_tasks.crashes_after_noting)}
     known["submits_follow_up"] = follow_up_tasks.submits_follow_up
+    known["ends_unloadably"] = follow_up_tasks.ends_unloadably
     with local_dask_cluster(workers=2) as address, JobQueue.embedded() as queue:
         with running_workers(Worker(queue, known, slots=2, executor=address)):
             print("doubled", queue.submit("double", 4).result())
             parents = [queue.submit("submits_follow_up", case) for case in ("defaults", "subclass", "unloadable")]
             queue.wait(parents)
             print(*(parent.state for parent in parents))
+            undecodable = [queue.submit("ends_unloadably", max_attempts=1) for _ in range(3)]  # more than the slots
+            print(*{job["error"] for job in queue.wait(undecodable).values()})
             crash = queue.submit("crashes_after_noting", "notes", max_attempts=2, backoff={"delays": [0]})
             crash.wait()
             print(crash.refresh()["error"])
@@ -268,8 +271,9 @@ def test_jobs_run_on_dask_cluster(tmp_path: Path) -> None:
     """Runs in a subprocess, because Dask leaks threads. A task that crashes must be called once per attempt."""
     pytest.importorskip("pydantic")
     out, _ = run_script(DASK_SCRIPT.replace('"notes"', repr(str(tmp_path / "notes"))), tmp_path, DASK_SCRIPT_TIMEOUT_S)
-    doubled, parents, error, calls = out.splitlines()
+    doubled, parents, undecodable, error, calls = out.splitlines()
     assert doubled == "doubled 8"
     assert parents == "succeeded succeeded dead"
+    assert undecodable.startswith("the worker cannot read the job's outcome (a message cannot be decoded: ValueError")
     assert error.startswith("the job's process died")
     assert calls == "3 calls"  # two attempts, and the extra start after the loss of a shared process

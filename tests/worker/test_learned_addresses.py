@@ -1,5 +1,6 @@
 """Tests that a worker's other processes can reach the cluster after the loss of the only node that it was given."""
 
+import select
 import socket
 from collections.abc import Iterator
 from concurrent.futures import ProcessPoolExecutor
@@ -7,7 +8,7 @@ from contextlib import closing
 
 import pytest
 
-from glassraft import JobQueue, Worker
+from glassraft import JobQueue, Worker, task
 from glassraft.rpc.leader_client import LeaderClient
 from glassraft.tasks.default_queue import default_queue
 from glassraft.worker.core import claims
@@ -44,8 +45,8 @@ def test_tasks_call_the_nodes_that_the_worker_has_learned(
         worker = Worker(queue, TASKS, concurrency=2, executor=pool if uses_own_pool else "processes")
         learn_members(lost_node, make_cluster)
         with running_workers(worker):
-            for task in (sums_below, sums_below_async):
-                assert queue.submit(task.name, 1, max_attempts=1).result(60) == 1
+            for each in (sums_below, sums_below_async):
+                assert queue.submit(each.name, 1, max_attempts=1).result(60) == 1
 
 
 def read_stats() -> None:
@@ -61,6 +62,47 @@ def test_start_hooks_call_the_nodes_that_the_worker_has_learned(
         job = queue.submit(plus, 1)
         worker.run(burst=True)
         assert job.refresh()["state"] == "succeeded"
+
+
+def test_lease_renewal_process_first_calls_the_leader_of_its_worker(make_cluster: MakeCluster) -> None:
+    [node] = make_cluster(1).config.nodes
+    with socket.create_server(("127.0.0.1", 0)) as other, JobQueue([(node.host, node.port)]) as queue:
+        job = queue.submit(plus, 1)
+        [claimed] = queue.take("w", lease=100)
+        lease_until_ms = job.refresh()["lease_until_ms"]
+        cluster = queue.cluster._replace(addresses=(other.getsockname(),))
+        with closing(LeaseRenewalProcess(cluster, "w", 3_600)) as process:
+            process.start()
+            process.send_addresses((*queue.nodes, *cluster.addresses))
+            process.add_started_job(Attempt(claimed, now=0, lease_s=0.3))
+            eventually(lambda: job.refresh()["lease_until_ms"] > lease_until_ms, 60)
+        assert not select.select([other], [], [], 0)[0]
+
+
+@task
+def describes_its_client() -> list[float]:
+    client = default_queue()._transport
+    _, port = client.known_nodes.nodes[client.known_nodes.leader]
+    return [port, client.timeout_s]
+
+
+@task
+async def describes_its_client_async() -> list[float]:
+    return describes_its_client()
+
+
+@pytest.mark.parametrize("kind", ["processes", "threads", "pool"])
+def test_tasks_get_the_leader_and_the_timeout_of_their_worker(
+    lost_node: LeaderClient, make_cluster: MakeCluster, kind: str
+) -> None:
+    tasks = {each.name: each for each in (describes_its_client, describes_its_client_async)}
+    lost_node.timeout_s = 77
+    with JobQueue(lost_node) as queue, ProcessPoolExecutor(1, SPAWN_CONTEXT) as pool:
+        worker = Worker(queue, tasks, concurrency=1, executor=pool if kind == "pool" else kind)
+        learn_members(lost_node, make_cluster)
+        with running_workers(worker):
+            for name in tasks:
+                assert queue.submit(name, max_attempts=1).result(60) == [queue.nodes[1][1], 77]
 
 
 def test_lease_renewal_process_calls_the_nodes_that_the_worker_has_learned(

@@ -11,11 +11,12 @@ import os
 import pickle
 import threading
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass, field, replace
-from functools import cache, partial
+from dataclasses import dataclass, field, fields, replace
+from functools import partial
 from queue import Empty, SimpleQueue
-from typing import TYPE_CHECKING, Any, Final, Protocol
+from typing import Any, Final, Protocol
 
+from glassraft.client.client import DEFAULT_TIMEOUT_S, JobQueue
 from glassraft.rpc.client_credentials import NodeAddressesAndCredentials
 from glassraft.tasks import registry
 from glassraft.tasks.attempt_outcome import AttemptOutcome
@@ -29,12 +30,9 @@ from glassraft.worker.core.events import Event
 from glassraft.worker.core.settings import ProcessId
 from glassraft.worker.debugging import ADVICE_FOR_APPLICATIONS
 from glassraft.worker.executors.execution import Execution
+from glassraft.worker.executors.job_process_client import get_job_process_queue
 from glassraft.worker.executors.process_recycling import NO_RECYCLING, ProcessRecyclePolicy
 from glassraft.worker.startup_checks import mark_as_job_process
-
-if TYPE_CHECKING:
-    from glassraft.client.client import JobQueue
-
 
 EXTRA_THREAD_IDLE_TIMEOUT_S: Final = 10.0
 """Idle seconds before a thread beyond the concurrency limit exits. Restarting its process outlasts most jobs."""
@@ -46,9 +44,12 @@ def _describe_django() -> DjangoSetup | None:
     return DjangoSetup.of_this_process() if is_django_set_up() else None
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True)  # With slots, early versions of Python 3.11 would replace `__setstate__`.
 class JobProcessSetup:
-    """The settings that a process needs before it can run jobs."""
+    """The settings that a process needs before it can run jobs.
+
+    Fields are pickled by position, and a Dask host may run another release, so add new ones at the end.
+    """
 
     modules: Sequence[str]
     """The modules to import in order to register the tasks."""
@@ -68,6 +69,22 @@ class JobProcessSetup:
     """How to get a debugger's prompt. Only the worker's process knows the command that started it."""
     get_current_cluster: Callable[[], NodeAddressesAndCredentials | None] | None = None
     """A function with which `PickledSetup` updates `cluster`, for the start hooks. It stays in the worker."""
+    timeout_s: float | None = DEFAULT_TIMEOUT_S
+    """The timeout of the worker's client, which also applies to the tasks' calls."""
+
+    def __getstate__(self) -> list[Any]:
+        return [getattr(self, each.name) for each in fields(self)]
+
+    def __setstate__(self, state: list[Any]) -> None:
+        """Restore the fields. Those that the sender's release lacks become None."""
+        values = iter(state)
+        for each in fields(self):
+            object.__setattr__(self, each.name, next(values, None))
+
+    @property
+    def is_from_older_worker(self) -> bool:
+        """Whether the worker runs 0.9.0 or earlier."""
+        return self.timeout_s is None
 
     def initialise_process(self) -> None:
         """Prepare the current process for jobs: set up Django and import the tasks. The caller runs the start hooks."""
@@ -78,15 +95,18 @@ class JobProcessSetup:
             if self.django is not None:
                 self.django.set_up_and_import(self.modules)
         if self.cluster is not None:
-            set_fallback_queue_factory(partial(_get_cached_queue_client, self.cluster))
+            self._set_fallback_queue(self.cluster, self.cluster.addresses)
         registry.load(self.modules)
         warn_of_missing_hooks(self.registered_hooks)
 
     def update_addresses(self, job: Mapping[str, Any]) -> None:
         """Let tasks call the nodes whose addresses the worker sent with a job. The original nodes may be gone."""
         if self.cluster is not None and "node_addresses" in job:
-            cluster = self.cluster._replace(addresses=job["node_addresses"])
-            set_fallback_queue_factory(partial(_get_cached_queue_client, cluster))
+            self._set_fallback_queue(self.cluster, job["node_addresses"])
+
+    def _set_fallback_queue(self, cluster: NodeAddressesAndCredentials, addresses: Sequence[tuple[str, int]]) -> None:
+        timeout_s = DEFAULT_TIMEOUT_S if self.timeout_s is None else self.timeout_s
+        set_fallback_queue_factory(partial(get_job_process_queue, cluster, timeout_s, addresses))
 
 
 class PickledSetup:
@@ -106,13 +126,6 @@ class PickledSetup:
         self._without_functions.initialise_process()
         hooks, initializer = pickle.loads(self._functions)
         return replace(self._without_functions, hooks=hooks, initializer=initializer)
-
-
-@cache
-def _get_cached_queue_client(cluster: NodeAddressesAndCredentials) -> "JobQueue":
-    from glassraft.client.client import JobQueue  # imported only if a task submits a job
-
-    return JobQueue(cluster)
 
 
 class OutcomeListener(Protocol):
@@ -156,7 +169,7 @@ class JobRunner(Protocol):
 class InProcessJobHandle:
     """The channel for stop requests and progress between a worker and a job that runs in the same process."""
 
-    def __init__(self, queue: "JobQueue | None" = None, cancel: Callable[[], None] | None = None) -> None:
+    def __init__(self, queue: JobQueue | None = None, cancel: Callable[[], None] | None = None) -> None:
         """Create a handle. `queue` is the worker's queue, and `cancel` aborts the task if that is possible."""
         self.queue_client = queue
         self._cancel = cancel

@@ -10,8 +10,9 @@ import threading
 from collections.abc import Callable, Mapping
 from concurrent.futures import BrokenExecutor, Executor, Future, ThreadPoolExecutor
 from functools import partial
+from importlib import import_module
 from multiprocessing.util import Finalize
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any, Final, cast
 from uuid import uuid4
 
 from glassraft.errors import BadArgument
@@ -34,6 +35,7 @@ from glassraft.worker.executors.base import (
     OutcomeListener,
 )
 from glassraft.worker.executors.execution import Execution
+from glassraft.worker.executors.request_pipe import UndecodableMessage, decode_message
 from glassraft.worker.startup_checks import MainModule, check_main_guard
 
 if TYPE_CHECKING:
@@ -53,6 +55,7 @@ def _run_job(runner_id: str, run_id: str, setup: JobProcessSetup, job: Mapping[s
     with _initialisation_lock:
         if runner_id not in _setups_by_runner_id:
             setup.initialise_process()
+            setup.update_addresses(job)  # for the start hooks
             hooks.start_process(setup.initializer)
             if os.getpid() != setup.worker_pid:
                 # A forked pool process runs these finalisers at exit, but not the `atexit` handlers.
@@ -73,13 +76,27 @@ def _run_job_in_other_process(
 def _run_job_at_most_once(
     main: MainModule | None, runner_id: str, run_id: str, setup: JobProcessSetup, job: Mapping[str, Any]
 ) -> AttemptOutcome:
-    """Run a job on a Dask worker at most once. Dask would run a crashing job four times in one attempt."""
+    """Run a job on a Dask worker at most once. Dask would run a crashing job four times in one attempt.
+
+    Workers of other releases call this function too, so keep its name, its parameters and its type of result.
+    """
     if not set_started_flag_if_first_run(run_id):
         return AttemptOutcome(False, error=PROCESS_DIED_MESSAGE, is_lost=True)
     with _initialisation_lock:
         problem = "" if main is None else main.import_once()
-    done = _run_job_in_other_process(runner_id, run_id, setup, job)
+    original = _run_job(runner_id, run_id, setup, job)
+    done = invocation.ensure_picklable(original)
+    if setup.is_from_older_worker and any(spec.get("on_dead") for spec in done.submit):
+        return original  # 0.8.0 lacks the classes of a portable handler, and would wait for this outcome forever.
     return done._replace(error=f"{done.error}: {problem}") if problem and done.is_unknown_task else done
+
+
+def _with_pickled_result(function: Callable[..., AttemptOutcome]) -> Any:
+    """Wrap a function so that it returns a pickle. Dask's executor never completes a future that it cannot unpickle.
+
+    The wrapper consists of Dask's own dependencies, so it works whichever release of Glassraft the hosts have.
+    """
+    return import_module("toolz").compose(import_module("cloudpickle").dumps, function)
 
 
 class ConcurrentFuturesRunner:
@@ -92,7 +109,7 @@ class ConcurrentFuturesRunner:
         from concurrent.futures import ProcessPoolExecutor  # slow to import, and rarely needed
 
         self._executor = executor
-        self._job_function: Callable[..., AttemptOutcome] = _run_job
+        self._job_function: Callable[..., object] = _run_job
         if not isinstance(executor, ThreadPoolExecutor):
             self._job_function = _run_job_in_other_process
         # Other executors, such as Dask's, may report that they cancelled a job that is running.
@@ -158,7 +175,7 @@ class ConcurrentFuturesRunner:
                 del _setups_by_runner_id[self._runner_id]
                 hooks.stop_process()
 
-    def _on_future_done(self, attempt: Execution, run_id: str, future: "Future[AttemptOutcome]") -> None:
+    def _on_future_done(self, attempt: Execution, run_id: str, future: "Future[Any]") -> None:
         _running_job_handles.pop(run_id, None)
         attempt.detach()
         if future.cancelled() and attempt.drop_if_queued is not None:
@@ -169,8 +186,11 @@ class ConcurrentFuturesRunner:
             message = f"the executor could not run the job: {type(error).__name__}: {error}"
             done = AttemptOutcome(False, error=message, is_lost=isinstance(error, BrokenExecutor))
         else:
-            done = future.result()
+            done = self._decode_outcome(future.result())
         self._listener.ended(attempt, done)
+
+    def _decode_outcome(self, result: Any) -> AttemptOutcome:
+        return cast(AttemptOutcome, result)
 
 
 class DaskRunner(ConcurrentFuturesRunner):
@@ -182,16 +202,23 @@ class DaskRunner(ConcurrentFuturesRunner):
         self._client = connect_to_dask(address)
         super().__init__(self._client.get_executor(pure=False), setup, listener)
         self._main = main
-        self._job_function = partial(_run_job_at_most_once, main)
+        self._job_function = _with_pickled_result(partial(_run_job_at_most_once, main))
 
     def start(self) -> None:
         """Raise `BadArgument` if importing the main module on a Dask worker would start another worker."""
         if self._main is not None:
             check_main_guard()
 
-    def _on_future_done(self, attempt: Execution, run_id: str, future: "Future[AttemptOutcome]") -> None:
+    def _on_future_done(self, attempt: Execution, run_id: str, future: "Future[Any]") -> None:
         clear_started_flag_on_scheduler(self._client, run_id)
         super()._on_future_done(attempt, run_id, future)
+
+    def _decode_outcome(self, result: Any) -> AttemptOutcome:
+        try:
+            return cast(AttemptOutcome, decode_message(result))
+        except UndecodableMessage as error:
+            remedy = "install the same modules and release of Glassraft for the worker and on the Dask hosts"
+            return AttemptOutcome(False, error=f"the worker cannot read the job's outcome ({error}): {remedy}")
 
     def close(self) -> None:
         super().close()
