@@ -24,6 +24,7 @@ from glassraft.tasks import registry
 from glassraft.tasks.attempt_outcome import AttemptOutcome
 from glassraft.tasks.hooks import JobLifecycleHooks
 from glassraft.tasks.invocation import may_retry_after_timeout
+from glassraft.tasks.real_numbers import to_builtin_number
 from glassraft.tasks.registry import Task
 from glassraft.util import dask_cluster
 from glassraft.util.available_cpus import count_available_cpus
@@ -159,6 +160,7 @@ class Worker:
             DaskUnavailable: `executor` is a Dask address, but Dask is not installed or its scheduler does not respond.
         """
         queue = _check_queue(queue)
+        lease_s = to_builtin_number(lease_s)
         if concurrency < 0:
             raise BadArgument(f"concurrency must be 0 (one job per CPU) or more, not {concurrency}")
         if prefetch is not None and (type(prefetch) is not int or not 0 <= prefetch <= MAX_PREFETCH):
@@ -347,7 +349,7 @@ class Worker:
         self._runner.start()
         if self._lease_process is not None:
             self._lease_process.start()
-        self._core.settings.grace_s = grace_s
+        self._core.settings.grace_s = to_builtin_number(grace_s)
         self._driver.run(self._check_surroundings)
         self._close()
         if error := self._driver.error or self._core.burst.error:

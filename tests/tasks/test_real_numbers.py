@@ -9,7 +9,7 @@ from typing import Any
 import numpy as np
 import pytest
 
-from glassraft import BadArgument, JobFailed, JobQueue, NoQuorum, Snooze, current_job, task
+from glassraft import BadArgument, JobFailed, JobQueue, NoQuorum, Snooze, Worker, current_job, task
 from glassraft.tasks.job_specs import encode_job_as_json
 from glassraft.tasks.portable_specs import make_portable
 
@@ -125,3 +125,15 @@ def test_value_that_contains_itself_is_rejected(queue: JobQueue) -> None:
     value += [value, value]
     with pytest.raises(BadArgument, match="argument 1"):
         queue.submit("take_number", value)
+
+
+@pytest.mark.parametrize("kind", [np.float32, Decimal])
+def test_worker_accepts_numbers_for_its_lease_and_grace_period(kind: Any) -> None:
+    @task(name="leased for a number")
+    def seven() -> int:
+        return 7
+
+    with JobQueue.embedded() as embedded:
+        job = embedded.submit(seven)
+        Worker(embedded, lease_s=kind(30)).run(kind(5), burst=True)
+        assert job.result(0) == 7
