@@ -204,12 +204,20 @@ class _ClientTimeoutAction(argparse.Action):
             namespace.has_timeout_flag = True
 
 
-def open_queue(options: argparse.Namespace) -> "JobQueue":
-    """Return a client for the selected cluster. Raise `ConfigError` or `BadArgument` if there is none."""
+def open_queue(options: argparse.Namespace, *, reports_outage_early: bool = False) -> "JobQueue":
+    """Return a client for the selected cluster. Raise `ConfigError` or `BadArgument` if there is none.
+
+    A new client fails early if all nodes refuse connections. An explicit --patience turns that off, except for a
+    command that `reports_outage_early`, because it diagnoses the cluster or keeps retrying.
+    """
     from glassraft.client.client import JobQueue  # lazy: `glassraft node` needs no client
+    from glassraft.rpc.leader_client import LeaderClient
 
     timeout_s = DEFAULT_TIMEOUT_S if options.patience is None else options.patience
-    return JobQueue(cluster_location_from_options(options), timeout_s=timeout_s, session_ttl_s=SESSION_TTL_S)
+    queue = JobQueue(cluster_location_from_options(options), timeout_s=timeout_s, session_ttl_s=SESSION_TTL_S)
+    if options.patience is not None and not reports_outage_early and isinstance(queue._transport, LeaderClient):
+        queue._transport.known_nodes.has_responded = True
+    return queue
 
 
 def cluster_location_from_options(options: argparse.Namespace) -> str | Path:

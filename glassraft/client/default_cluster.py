@@ -60,7 +60,10 @@ class DefaultClusterTransport:
         return getattr(_test_transport, "manual_clock", None)
 
     def call(self, method: str, *params: Any, **options: Any) -> Any:
-        return self.target.call(method, *params, **options)
+        target = self.target
+        if options.get("timeout_s") is None:  # A worker's transport has its own timeout, which may be shorter.
+            options["timeout_s"] = max(self.timeout_s, target.timeout_s)
+        return target.call(method, *params, **options)
 
     def close(self) -> None:
         """Close the connections to the cluster, but leave the queue of a test or a worker open."""

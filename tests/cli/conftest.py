@@ -36,7 +36,7 @@ def run(
 ) -> Callable[..., tuple[int, str]]:
     """Return a function that runs a command on the test module's `queue` and returns its exit status and output."""
     monkeypatch.setattr(sys, "argv", ["jobs.py"])
-    monkeypatch.setattr(options, "open_queue", lambda _: nullcontext(queue))
+    monkeypatch.setattr(options, "open_queue", lambda _, **__: nullcontext(queue))
 
     def run(*arguments: object) -> tuple[int, str]:
         status = main([str(each) for each in arguments])

@@ -272,7 +272,7 @@ USES: dict[str, Use] = {
 @pytest.fixture
 def queue(monkeypatch: pytest.MonkeyPatch) -> Iterator[JobQueue]:
     with JobQueue.embedded(clock=ManualClock()) as queue:
-        monkeypatch.setattr(options, "open_queue", lambda _: nullcontext(queue))
+        monkeypatch.setattr(options, "open_queue", lambda _, **__: nullcontext(queue))
         yield queue
 
 

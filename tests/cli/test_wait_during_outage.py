@@ -1,13 +1,16 @@
 """Commands that wait for jobs use the user's whole patience, and report what they had submitted before an outage."""
 
 from pathlib import Path
+from random import Random
 
 import pytest
 
 from glassraft.cli import exit_codes, main, options
+from glassraft.cli.app import build_parser
 from glassraft.client.client import JobQueue
 from glassraft.embedded.transport import EmbeddedTransport
 from glassraft.errors import NoQuorum
+from glassraft.rpc.leader_search import LeaderSearch
 
 
 class OutageTransport:
@@ -63,3 +66,12 @@ def test_submission_is_reported_if_the_wait_fails(transport, capsys, command, fl
     errors = capsys.readouterr().err
     assert "may still run" in errors
     assert all(job["id"] in errors for job in transport.queue.list()["jobs"])
+
+
+@pytest.mark.parametrize(("flags", "gives_up"), [("", True), ("--patience 60", False)])
+def test_only_an_explicit_patience_outlasts_refused_connections(flags, gives_up):
+    arguments = build_parser("stats").parse_args(f"stats --cluster 127.0.0.1:1 {flags}".split())
+    with options.open_queue(arguments) as queue:
+        search = LeaderSearch(queue._transport.known_nodes, "Stats", is_write=False, now=0, deadline=15, rng=Random(0))
+    search.on_no_response(0, 0, "refused", sent=False, timed_out=False)
+    assert search.should_give_up(5) == gives_up

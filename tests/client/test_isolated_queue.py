@@ -4,6 +4,7 @@ import asyncio
 import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor
+from unittest.mock import Mock
 
 import pytest
 
@@ -25,7 +26,7 @@ from glassraft import (
 )
 from glassraft.client import addresses, stalled_waits
 from glassraft.tasks import hooks
-from glassraft.tasks.default_queue import configured_queue, default_queue
+from glassraft.tasks.default_queue import configured_queue, default_queue, use_worker_client_as_fallback
 from glassraft.testing import ManualClock, assert_submitted, drain, drain_async, isolated_queue
 from tests.support.scripts import ROOT
 from tests.support.workers import running_workers
@@ -337,3 +338,10 @@ def test_process_hooks_run_in_the_loop_of_each_drain(pool):
         with pytest.raises(KeyError, match="currency"):
             asyncio.run(drain_async(raise_errors=True))
         assert pool == []
+
+
+def test_client_keeps_its_longer_timeout_on_the_workers_transport(no_cluster):
+    transport = Mock(timeout_s=15, call=Mock(return_value={"cluster": "one"}))
+    with use_worker_client_as_fallback(Mock(_transport=transport)):
+        assert JobQueue(timeout_s=60).cluster_id() == "one"
+    assert transport.call.call_args.kwargs["timeout_s"] == 60

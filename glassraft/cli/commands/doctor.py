@@ -133,7 +133,7 @@ def run_checks(options: argparse.Namespace, config: Config) -> Iterator[Finding]
     yield from findings
     yield from check_membership(config, states)
     yield from check_warnings(states)
-    with args.open_queue(options) as queue:
+    with args.open_queue(options, reports_outage_early=True) as queue:
         try:
             cluster = _retry_after_election(
                 queue.get_cluster, lambda status: not any(check_followers_reach_leader(config, states, status["nodes"]))

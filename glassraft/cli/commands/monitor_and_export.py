@@ -47,7 +47,7 @@ def add_commands(commands: CommandRegistry) -> None:
 def _watch_queues_command(options: argparse.Namespace) -> None:
     if options.every <= 0:
         raise BadArgument("--every must be greater than 0 seconds")
-    with args.open_queue(options) as queue:
+    with args.open_queue(options, reports_outage_early=True) as queue:
         previous: Stats | None = None
         for iteration in range(options.times) if options.times else count():
             if iteration:

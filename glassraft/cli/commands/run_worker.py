@@ -137,7 +137,7 @@ def _run_worker_command(options: argparse.Namespace) -> None:
         raise BadArgument(f"no tasks are registered: specify a module with --tasks or {TASKS_ENV_VAR}")
     if (default := configured_queue()) is not None:
         _ = default.cluster  # If it has no cluster, fail now instead of in every job that submits another.
-    with args.open_queue(options) as queue:
+    with args.open_queue(options, reports_outage_early=not options.burst) as queue:
         run_worker(options, queue)
 
 

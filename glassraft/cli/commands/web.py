@@ -57,7 +57,7 @@ def _serve_dashboard_command(options: argparse.Namespace) -> None:
         raise BadArgument(f"--port must be from 0 to {MAX_PORT}, not {options.port}")
     host = options.host.strip("[]").lower() or "0.0.0.0"
     is_exposed = not is_loopback_host(host)
-    with args.open_queue(options) as queue:
+    with args.open_queue(options, reports_outage_early=True) as queue:
         app = create_app(
             queue,
             read_only=options.read_only,
