@@ -77,6 +77,27 @@ def _iter_large_numbers(encoded: Any) -> Iterator[float]:
         yield encoded
 
 
+class _ReplacingIterator:
+    """A proxy that replaces an iterator's items. A validator still sees the iterator's own class and attributes."""
+
+    def __init__(self, iterator: Iterator[Any], replace: Callable[[Any], Any]) -> None:
+        self._iterator = iterator
+        self._replace = replace
+
+    def __iter__(self) -> Iterator[Any]:
+        return map(self._replace, self._iterator)
+
+    def __next__(self) -> Any:
+        return self._replace(next(self._iterator))
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self._iterator, name)
+
+    @property  # type: ignore[misc]
+    def __class__(self) -> type[Any]:
+        return type(self._iterator)
+
+
 @dataclasses.dataclass
 class _IntegerReplacer:
     """One pass over a value. It copies the containers whose items it replaces, and shares everything else."""
@@ -116,7 +137,7 @@ class _IntegerReplacer:
             return dict(zip(keys or value.keys(), values or value.values(), strict=True)) if keys or values else value
         if isinstance(value, Iterator):
             self.is_repeatable = False
-            return (self.replace(each) for each in value)
+            return _ReplacingIterator(value, self.replace)
         return self._replace_in_array(value) if isinstance(value, Iterable | Sized) else value
 
     def _replace_items(self, items: Iterable[Any]) -> list[Any] | None:

@@ -1,5 +1,6 @@
 """Tests that typed tasks do not round NumPy's 64-bit integers, and convert other NumPy values as pydantic does."""
 
+import csv
 import dataclasses
 from collections import OrderedDict, deque
 from collections.abc import Iterable, Iterator, Sequence
@@ -9,7 +10,7 @@ from typing import Annotated, Any, NamedTuple
 
 import numpy as np
 import pytest
-from pydantic import BaseModel, ConfigDict, Field, PlainSerializer, PlainValidator
+from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, PlainSerializer, PlainValidator
 
 from glassraft import BadArgument, JobQueue, task
 
@@ -152,3 +153,15 @@ def test_result_is_stored_exactly() -> None:
 )
 def test_other_conversions_are_left_to_pydantic(annotation: Any, value: Any, stored: Any) -> None:
     assert repr(encode(annotation, value)) == repr(stored)
+
+
+def test_validator_sees_the_class_and_attributes_of_an_iterator() -> None:
+    def read_header(rows: Any) -> Any:
+        return rows.fieldnames if isinstance(rows, csv.DictReader) else rows
+
+    @task(name="header of a reader", typed=True)
+    def header(names: Annotated[list[str], BeforeValidator(read_header)]) -> list[str]:
+        return names
+
+    with JobQueue.inline() as inline:
+        assert inline.submit(header, csv.DictReader(["a,b"])).result() == ["a", "b"]
