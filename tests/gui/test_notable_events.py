@@ -75,7 +75,7 @@ def list_events(script):
         ),
         (
             f"{FIVE_NODES}; cut n1; crash n1 n2; restart n1",
-            [ISOLATED, "n1 was killed.", "n2 was killed.", "n1 restarted as a follower, as every node does."],
+            [ISOLATED, "n1 and n2 were killed.", "n1 restarted as a follower, as every node does."],
         ),
         (f"{FIVE_NODES}; pause n2; resume n2", ["n2 stopped responding.", "n2 responded again."]),
         (
@@ -88,7 +88,7 @@ def list_events(script):
         ),
         (
             f"{FIVE_NODES}; crash n5; propose n1 x; {EXPIRY}; {EXPIRY}",
-            ["n5 was killed.", "The worker of job x fell silent, so its lease expired."],
+            ["n5 was killed.", "No worker renewed the lease on job x, so it expired."],
         ),
         (
             f"{ONE_CUT_LINK}; crash n5; run 3",
@@ -106,7 +106,7 @@ def test_notable_events_are_listed_once_and_in_order(script, expected):
 
 def test_elections_of_an_isolated_leader_do_not_displace_its_step_down():
     events = list_events(f"{CHECK_QUORUM}; cut n1; run 6")
-    assert "n1 stepped down: it had lost contact with a majority." in events
+    assert "n1 stepped down: no reply from n2, n3, n4 and n5, so no majority." in events
     assert len(events) == 3
 
 
@@ -134,7 +134,7 @@ def test_isolation_is_named_even_if_its_first_report_arrives_last():
 
 def test_election_names_the_leader_that_it_replaced():
     events = list_events(f"{FIVE_NODES}; crash n1; crash n5; timeout n2")
-    assert events == ["n1 was killed.", "n5 was killed.", "n2 was elected leader of term 2, replacing n1."]
+    assert events == ["n1 and n5 were killed.", "n2 was elected leader of term 2, replacing n1."]
 
 
 @pytest.mark.parametrize(

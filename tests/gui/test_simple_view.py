@@ -341,7 +341,10 @@ def summarise_script(*lines):
             ".* It reaches only 2 of 5 nodes, so it cannot commit anything new",
         ),
         (["cluster 1 leader=n1", "propose n1 x"], ".* the only node stores it"),
-        (["cluster 4 leader=n1", "cut n1 n2 | n3 n4"], "No quorum: 2 of 4 nodes / With n3 and n4 cut off"),
+        (
+            ["cluster 4 leader=n1", "cut n1 n2 | n3 n4"],
+            "No quorum: 2 of 4 nodes / With n1 and n2 cut off from n3 and n4",
+        ),
         (["cluster 1", "crash n1"], "No quorum: 0 of 1 node / "),
     ],
 )
@@ -422,6 +425,7 @@ def depose_leader(*, is_leader_silent):
         script.replicate(1, follower)
     script.elapsed_s = 1.0
     script.start_election(5)
+    script.send_message(5, 1, "RequestVote", last=[1, 1])
     script.set_term(1, 2)
     script.write(1, "role", "term_is_newer", role="follower", was="leader", leader_id=None)
     model = ClusterModel(MEMBERS)

@@ -48,6 +48,14 @@ def word_faults(truth: Truth, missing: Iterable[int]) -> str:
     ids_by_fault: dict[str, list[int]] = {}
     for id in missing:
         ids_by_fault.setdefault(_name_fault(truth, id), []).append(id)
+    side = truth.nodes.keys() - {id for ids in ids_by_fault.values() for id in ids}
+    rivals = [truth.reachable_from(id) for id in ids_by_fault.get("cut off", ())]
+    if len(side) in map(len, rivals) and all(map(side.isdisjoint, rivals)):
+        others = ids_by_fault.pop("cut off")
+        if len(side) == 1:
+            ids_by_fault["cut off from each other"] = [*side, *others]
+        else:
+            ids_by_fault[f"cut off from {format_nodes(others)}"] = [*side]
     return ", ".join(f"{format_nodes(ids)} {fault}" for fault, ids in ids_by_fault.items())
 
 
@@ -214,8 +222,13 @@ def check_disruption(statement: LeaderDisrupted, truth: Truth) -> None:
     last_term = max(entry.term for entry in truth.history.entries.values() if entry.appended_at < truth.ts)
     assert truth.history.leaders[last_term] == statement.node, "a leader that had been replaced was not healthy"
     assert len(truth.reachable_from(statement.node)) >= truth.majority
+    if statement.has_returned:
+        link = {(statement.node, statement.disruptor), (statement.disruptor, statement.node)}
+        cuts = [bool(link & links) for since, links in truth.history.cuts if since <= truth.ts]
+        assert (True, False) in pairwise(cuts)
+    action = "came back with" if statement.has_returned else "timed out and began"
     assert statement.text == (
-        f"had to step down although it was healthy, because n{statement.disruptor} came back with a higher term; "
+        f"had to step down although it was healthy, because n{statement.disruptor} {action} a higher term; "
         "the lesson on PreVote shows how to avoid this needless election"
     )
 

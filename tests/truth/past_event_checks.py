@@ -18,9 +18,33 @@ def check_past_events(truth: Truth) -> None:
         check(event, truth)
 
 
-@checks(past.PastProcessChange, past.PastStepDown, past.PastLogRepair)
+@checks(past.PastProcessChange, past.PastLogRepair)
 def check_fact(event: past.PastEvent, truth: Truth) -> None:
     check(event.fact, truth.history.at(event.at, event.node))
+
+
+@checks(past.PastStepDown)
+def check_step_down(event: past.PastStepDown, truth: Truth) -> None:
+    check_fact(event, truth)
+    if event.sender is not None:
+        sent = {(each.sender, each.receiver, each.term) for each in truth.history.messages.values()}
+        assert (event.sender, event.node, event.fact.term) in sent
+    if silent := set(event.silent_voters):
+        leader = [state for state in truth.history.at(event.at).steps(event.node) if state.role == "leader"][-1]
+        others = set(leader.voters) - silent
+        assert silent <= set(leader.voters) - {leader.id}
+        assert len(others) <= len(leader.voters) // 2
+        silent_since = max(leader.last_reply_at[id] for id in silent)
+        assert all(leader.last_reply_at[id] >= silent_since for id in others - {leader.id})
+
+
+@checks(past.PastRepetition)
+def check_repetition(event: past.PastRepetition, truth: Truth) -> None:
+    parts = [*event.earlier, event.last]
+    assert len({part.node for part in parts}) == len(parts)
+    for part in parts:
+        check(part, truth)
+        assert event.text.endswith(part.text.removeprefix(f"n{part.node}").replace(" was ", " were "))
 
 
 @checks(past.PastElection)
@@ -55,6 +79,10 @@ def check_link_change(change: PastLinkChange, truth: Truth) -> None:
             others = {node.id for node in then.running if node.id in truth.context.model.voters} - set(group)
             border = {(id, other) for id in group for other in others if other in then.nodes[id].voters}
             assert any(border <= cut for cut in states)
+    if change.is_tie:
+        one, other = change.groups
+        assert len(one) == len(other)
+        assert all({src, dst} & {*one} and {src, dst} & {*other} for src, dst in change.directions)
     if change.risen_term is not None:
         id, term = change.risen_term
         assert any((state.role, state.term) == ("candidate", term) for state in truth.history.states[id])
@@ -78,6 +106,11 @@ def check_denial(denial: past.PastDenial, truth: Truth) -> None:
         and not each.vote_granted
     }
     assert set() < set(denial.voters) <= deniers
+    if denial.includes_leader:
+        assert not set(denial.voters).isdisjoint(truth.history.leaders.values())
+    if len(denial.voters) == 1:
+        steps = truth.history.at(denial.at).steps(denial.voters[0])
+        assert denial.includes_leader in {state.role == "leader" for state in steps}
 
 
 @checks(past.PastLeaseExpiry)

@@ -69,6 +69,7 @@ def _read_server(server: Server) -> TrueNode:
         durable_index=server.durable_index,
         commit_index=server.commit_index,
         paused_followers=server.flow_control.paused_followers if server.role == "leader" else frozenset(),
+        last_reply_at={id: progress.last_reply_at for id, progress in server.progress.items()},
         match_index={id: progress.match_index for id, progress in server.progress.items()},
     )
 

@@ -52,6 +52,8 @@ class TrueNode(NamedTuple):
     durable_index: int = 0
     commit_index: int = 0
     match_index: Mapping[int, int] = {}
+    last_reply_at: Mapping[int, float] = {}
+    """The monotonic time of each follower's last reply to this leader."""
     paused_followers: frozenset[int] = frozenset()
     uncounted_followers: frozenset[int] = frozenset()
     transfer_target: int | None = None

@@ -24,6 +24,8 @@ class Importance(IntEnum):
 
 def classify(event: past.PastEvent) -> Importance:
     match event:
+        case past.PastRepetition():
+            return classify(event.last)
         case past.PastMembershipChange() if event.fact.change == "promote":
             return Importance.OTHER_EFFECT
         case past.PastProcessChange() | past.PastMembershipChange() | PastLinkChange():
@@ -44,7 +46,8 @@ def rank_events(events: Sequence[past.PastEvent], fault_in_force: past.PastEvent
     """Return the events, which are in the order of time, with their ranks.
 
     An episode is an action with the events after it. Older episodes leave first, each in the order of `Importance`.
-    A link fault that is still in force counts as an action of the latest episode.
+    A link fault that is still in force counts as an action of the latest episode. If it is partly repaired, it joins
+    the episode of that repair instead, because it would be misleading without it.
     """
     episode = 0
     keys = []
@@ -58,9 +61,18 @@ def rank_events(events: Sequence[past.PastEvent], fault_in_force: past.PastEvent
             last_elections[episode] = i
     for own, i in last_elections.items():
         keys[i] = own, Importance.LAST_ELECTION, i
-    keys = [(episode if events[i] is fault_in_force else own, importance, i) for own, importance, i in keys]
+    for i, event in enumerate(events):
+        if event is fault_in_force:
+            repairs = (own for own, _, later in keys[i + 1 :] if _is_repair_of(event, events[later]))
+            keys[i] = next(repairs, episode), Importance.ACTION, i
     ranks = {i: rank for rank, (_, _, i) in enumerate(sorted(keys))}
     return [replace(event, rank=ranks[i]) for i, event in enumerate(events)]
+
+
+def _is_repair_of(fault: past.PastEvent, event: past.PastEvent) -> bool:
+    if not (isinstance(fault, PastLinkChange) and isinstance(event, PastLinkChange)):
+        return False
+    return event.kind == "healed" and not set(event.directions).isdisjoint(fault.directions)
 
 
 def shorten(events: Sequence[past.PastEvent], count: int) -> list[past.PastEvent]:

@@ -4,7 +4,7 @@ from collections import Counter
 from dataclasses import dataclass, replace
 from typing import Final, Literal, NamedTuple, assert_never
 
-from glassraft.events import EventsMissed, Fold, ReplayedNode, records
+from glassraft.events import EventsMissed, records
 from glassraft.gui.state.tracker import EventContext, Tracker, before_replay
 from glassraft.narration.node_and_job_wording import format_nodes
 from glassraft.narration.statement import Statement
@@ -30,11 +30,17 @@ class LeaderDisrupted(Statement):
     node: int
     disruptor: int
     term: int
+    has_returned: bool = True
+    """Whether the disruptor timed out while its link with the leader was cut, and that cut has ended."""
+
+    @property
+    def reason(self) -> str:
+        return f"n{self.disruptor} {'came back with' if self.has_returned else 'timed out and began'} a higher term"
 
     @property
     def text(self) -> str:
         return (
-            f"had to step down although it was healthy, because n{self.disruptor} came back with a higher term; "
+            f"had to step down although it was healthy, because {self.reason}; "
             "the lesson on PreVote shows how to avoid this needless election"
         )
 
@@ -111,6 +117,11 @@ class Deletion(NamedTuple):
     entries: DeletedRange
 
 
+class _Disruptor(NamedTuple):
+    id: int
+    was_cut_off: bool
+
+
 class LeaderChanges(Tracker):
     """The leaders of recent terms, and the latest deletion of entries, step-down and denial of a vote.
 
@@ -128,7 +139,7 @@ class LeaderChanges(Tracker):
         """Each voter and candidate of a vote that was denied since the last election because a leader was active."""
         self._transfer_term = 0
         """The term of the latest election that a leader has requested."""
-        self._disruptors: dict[int, int] = {}
+        self._disruptors: dict[int, _Disruptor] = {}
         """The node that timed out while a leader was healthy, by the ID of that leader."""
 
     def record_gap(self, event: EventsMissed, context: EventContext) -> None:
@@ -199,7 +210,7 @@ class LeaderChanges(Tracker):
             return
         if event.why == "leader_wants_it":
             self._transfer_term = event.term
-        statement = self._detect_disruption(event, context.node, context.model.fold)
+        statement = self._detect_disruption(event, context)
         if statement is not None and context.model.reaches_majority(event.node):
             self.step_down = StepDown(context.at, statement)
             context.model.add_statement(statement, event, context.at, DISRUPTION_RULE)
@@ -209,19 +220,25 @@ class LeaderChanges(Tracker):
             self.step_down = StepDown(context.at, LeaderSteppedDown(event.node, event.term, cause))
             self.deletion = None  # An earlier deletion would hide it.
 
-    def _detect_disruption(self, event: records.Role, node: ReplayedNode, fold: Fold) -> LeaderDisrupted | None:
+    def _detect_disruption(self, event: records.Role, context: EventContext) -> LeaderDisrupted | None:
+        node, model = context.node, context.model
+        nodes = model.fold.nodes.values()
         if event.role == "candidate" and node.role == "follower":
             # If the leader had failed, the other followers would have missed its heartbeats too.
             halfway = node.timer_started + node.timer_duration / 2
-            followed = Counter(each.leader_id for each in fold.nodes.values() if each.timer_started > halfway)
+            followed = Counter(each.leader_id for each in nodes if each.timer_started > halfway)
             for leader, count in followed.items():
                 if leader and count + 1 > len(node.members) / 2:
-                    self._disruptors[leader] = node.id
-        disruptor = self._disruptors.pop(node.id, 0)
-        if not disruptor or node.role != "leader" or event.why != "term_is_newer":
+                    self._disruptors[leader] = _Disruptor(node.id, not model.can_communicate(leader, node.id))
+        disruptor = self._disruptors.pop(node.id, None)
+        if disruptor is None or node.role != "leader" or event.why != "term_is_newer":
             return None
         was_replaced = self.leaders_by_term.get(max(self.leaders_by_term, default=0)) != node.id
-        candidate = fold.nodes[disruptor]
-        if was_replaced or candidate.term != event.term or candidate.voted_for != disruptor:
+        candidate = model.node(disruptor.id)
+        if was_replaced or candidate.term != event.term or candidate.voted_for != candidate.id:
             return None
-        return LeaderDisrupted(node.id, disruptor, event.term)
+        delivered_terms = {each.heard[candidate.id].term for each in nodes if candidate.id in each.heard}
+        if event.term == self._transfer_term or event.term not in delivered_terms:
+            return None  # The leader saw the election of a node that began the same term for another reason.
+        has_returned = disruptor.was_cut_off and model.can_communicate(node.id, candidate.id)
+        return LeaderDisrupted(node.id, candidate.id, event.term, has_returned)

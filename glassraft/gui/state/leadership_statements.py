@@ -36,6 +36,8 @@ class VotersMissing(Statement):
     former_leader: int | None = None
     """The node that has recently stepped down because no majority responded to it."""
     are_all_killed: bool = False
+    tied_side: tuple[int, ...] = ()
+    """The other voters, if a group that is cut off from them is just as large."""
 
     @property
     def causes(self) -> str:
@@ -43,6 +45,11 @@ class VotersMissing(Statement):
         ids_by_cause: dict[str, list[int]] = {}
         for id, state in self.states.items():
             ids_by_cause.setdefault("cut off" if state == "running" else NODE_STATE_LABELS[state], []).append(id)
+        if len(self.tied_side) == 1:
+            ids_by_cause["cut off from each other"] = [*self.tied_side, *ids_by_cause.pop("cut off")]
+        elif self.tied_side:
+            others = ids_by_cause.pop("cut off")
+            ids_by_cause[f"cut off from {format_nodes(others)}"] = list(self.tied_side)
         return ", ".join(f"{format_nodes(ids)} {cause}" for cause, ids in ids_by_cause.items())
 
     @property

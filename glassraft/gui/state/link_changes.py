@@ -43,7 +43,10 @@ class LinkLine:
         risen_term = max(self.risen_terms.items(), key=lambda item: item[1], default=None)
         groups = self._find_affected_groups(model) if fault is not None and fault.is_cut else ()
         directions = tuple(sorted(self.faults))
-        return PastLinkChange(reporter, self.changed_at, self.kind, directions, fault, groups, risen_term)
+        is_tie = _is_tie(groups, directions)
+        if is_tie and len(groups[0]) == 1:  # The user may have isolated either node, so name their link.
+            groups, is_tie = (), False
+        return PastLinkChange(reporter, self.changed_at, self.kind, directions, fault, groups, risen_term, is_tie)
 
     def _find_affected_groups(self, model: "ClusterModel") -> Groups:
         if sum(model.node_availability(id) == "unknown" for id in model.node_ids) > 1:
@@ -148,8 +151,20 @@ def _select_groups(groups: Groups, directions: Collection[Direction]) -> Groups:
     if any(src in group and dst in group for src, dst in directions for group in groups):
         return ()
     borders = {group: {each for each in directions if not set(each).isdisjoint(group)} for group in groups}
+    affected = tuple(group for group in groups if borders[group])
+    if _is_tie(affected, directions):
+        return affected
     for group in groups:
         is_the_rest = group == groups[-1] and len(group) > 1
         if len(borders[group]) == len(directions) and not is_the_rest:
             return (group,)
-    return tuple(group for group in groups[:-1] if borders[group])
+    if len(affected) > 1 and len(affected[-2]) == len(affected[-1]):
+        return affected  # No group is the rest, from which the others were cut off.
+    return tuple(group for group in affected if group != groups[-1])
+
+
+def _is_tie(groups: Groups, directions: Collection[Direction]) -> bool:
+    """Return whether there are two groups of equal size, and the directions involve no other node."""
+    if len(groups) != 2 or len(groups[0]) != len(groups[1]):
+        return False
+    return {id for direction in directions for id in direction} <= {*groups[0], *groups[1]}

@@ -25,6 +25,8 @@ class PastLinkChange(PastEvent):
     """The groups of nodes that were cut off from all others, or reconnected, if that describes the whole change."""
     risen_term: tuple[int, int] | None
     """The ID and the term of a candidate whose term rose during the fault that has ended."""
+    is_tie: bool = False
+    """Whether `groups` are two sides of equal size, and the change concerns only the links between them."""
 
     @property
     def text(self) -> str:
@@ -43,6 +45,8 @@ class PastLinkChange(PastEvent):
         return ids if len(ids) == len(self.groups) else []
 
     def _describe_fault(self) -> str:
+        if self.is_tie:
+            return f"A partition separated {format_nodes(self.groups[0])} from {format_nodes(self.groups[1])}"
         if ids := self._isolated_nodes:
             return f"{format_nodes(ids)} {'was' if len(ids) == 1 else 'were'} isolated from the network"
         if len(self.groups) == 1:
@@ -54,6 +58,8 @@ class PastLinkChange(PastEvent):
         return f"{self._name_fault()} began {self._locate()}"
 
     def _describe_repair(self) -> str:
+        if self.is_tie:
+            return f"The partition of {format_nodes(self.groups[0])} from {format_nodes(self.groups[1])} ended"
         if ids := self._isolated_nodes:
             return f"n{ids[0]}'s isolation ended" if len(ids) == 1 else f"The isolation of {format_nodes(ids)} ended"
         if len(self.groups) == 1:
@@ -73,6 +79,14 @@ class PastLinkChange(PastEvent):
 
     def _locate(self) -> str:
         """Return a phrase such as "between n1 and n2", "from n1 to n2" or "on several links"."""
+        hub = self._find_common_end()
+        return self.name_links() or ("on several links" if hub is None else f"on links of n{hub}")
+
+    def _find_common_end(self) -> int | None:
+        return min(frozenset.intersection(*map(frozenset, self.directions)), default=None)
+
+    def name_links(self) -> str | None:
+        """Return a phrase that names every direction, if there is one that leaves room for the rest of the line."""
         senders = sorted({src for src, _ in self.directions})
         receivers = sorted({dst for _, dst in self.directions})
         if len(senders) == 1 or len(receivers) == 1:
@@ -80,6 +94,7 @@ class PastLinkChange(PastEvent):
         links = {frozenset(direction) for direction in self.directions}
         if len(links) == 1:
             return f"between {format_nodes(senders)}"
-        if shared_ends := frozenset.intersection(*links):
-            return f"on links of n{min(shared_ends)}"
-        return "on several links"
+        hub = self._find_common_end()
+        if self.kind == "cut" and hub is not None and len(self.directions) == 2 * len(links):
+            return f"between n{hub} and each of {format_nodes(set(senders) - {hub})}"
+        return None

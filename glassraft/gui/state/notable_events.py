@@ -6,6 +6,7 @@ those of an earlier moment. The start of a cluster, failed elections and ordinar
 
 import math
 from bisect import bisect_right, insort
+from collections import defaultdict
 from collections.abc import Hashable
 from operator import attrgetter
 from typing import TYPE_CHECKING, Final, NamedTuple, cast, get_args
@@ -15,7 +16,10 @@ from glassraft.events.job_changes import find_expired_leases
 from glassraft.gui.state import past_statements as past
 from glassraft.gui.state.event_ranking import Importance, classify, rank_events, shorten
 from glassraft.gui.state.fault_statements import ConnectionChanged, ProcessEnded
+from glassraft.gui.state.leader_changes import LeaderSteppedDown
 from glassraft.gui.state.link_changes import REPORT_SPREAD_S, LinkChanges, LinkLine
+from glassraft.gui.state.received_messages import ReceivedMessages
+from glassraft.gui.state.shared_lines import share_lines
 from glassraft.gui.state.tracker import EventContext, Tracker, after_replay, before_replay
 from glassraft.narration.election_records import BecameLeader
 from glassraft.narration.entry_statements import FollowerCatchesUp
@@ -45,6 +49,12 @@ class _Row(NamedTuple):
     """The line of the latest link fault that was in force at this point."""
 
 
+class _Lists(NamedTuple):
+    row_count: int
+    complete: list[past.PastEvent]
+    short: list[past.PastEvent]
+
+
 class NotableEvents(Tracker):
     """The latest notable events, in the order of the history."""
 
@@ -55,8 +65,8 @@ class NotableEvents(Tracker):
         """The nodes with a listed fault. The start of any other node is part of the start of the cluster."""
         self._startup_index = 0
         """The index of the first leader's no-op, which a node may miss merely by starting last."""
-        self._deniers: dict[int, dict[Hashable, set[int]]] = {}
-        """The voters that have denied each candidate since it last knew a leader, by the kind of denial."""
+        self._deniers: dict[int, dict[Hashable, dict[int, str]]] = {}
+        """The role of each voter that has denied a candidate since it last knew a leader, by kind of denial."""
         self._uncommitted_change: past.PastMembershipChange | None = None
         self._last_expiry_index = 0
         self._link_changes = LinkChanges()
@@ -64,18 +74,27 @@ class NotableEvents(Tracker):
         """The repairs that share a line, by leader and follower."""
         self._silences: dict[int, tuple[float, Hashable]] = {}
         """The time and the line of each node's silence, as long as it may be merely a late response to a poll."""
-        self._cached_list: tuple[int, list[past.PastEvent]] | None = None
-        """The number of rows that were last listed, and the result."""
+        self._received: defaultdict[int, ReceivedMessages] = defaultdict(ReceivedMessages)
+        self._cached_lists: _Lists | None = None
+
+    def list_all(self, until: HistoryPosition | None = None) -> list[past.PastEvent]:
+        """Return all retained lines up to a position, or up to the present, oldest first."""
+        return list(self._list_until(until).complete)
 
     def list_latest(self, until: HistoryPosition | None = None) -> list[past.PastEvent]:
-        """Return the few events with the highest ranks up to a position, or up to the present, oldest first."""
+        """Return the few lines of `list_all` with the highest ranks, after merging repeated actions."""
+        return list(self._list_until(until).short)
+
+    def _list_until(self, until: HistoryPosition | None) -> _Lists:
         end = len(self._rows) if until is None else bisect_right(self._rows, until, key=_get_position)
-        if self._cached_list is None or self._cached_list[0] != end:
-            self._cached_list = end, _list_rows(self._rows[:end])
-        return list(self._cached_list[1])
+        if self._cached_lists is None or self._cached_lists.row_count != end:
+            self._cached_lists = _list_rows(self._rows[:end])
+        return self._cached_lists
 
     def record_gap(self, event: EventsMissed, context: EventContext) -> None:
-        """Keep everything, because missing events cannot change what happened before them."""
+        """Keep all lines, because missing events cannot change what happened before them."""
+        if event.next_event is not None:  # The summary of a routine batch includes each peer's last message.
+            self._received.pop(event.node, None)
 
     def record_sentence(self, sentence: EventSentence, model: "ClusterModel") -> None:
         """Keep the fact in one of the narrator's sentences if it is notable. `model` is the state before its event."""
@@ -164,14 +183,27 @@ class NotableEvents(Tracker):
                 self._add(change, context.model.position, context.model)
 
     @after_replay
+    def _record_message(self, event: records.Receive, context: EventContext) -> None:
+        self._received[event.node].record(event)
+
+    @after_replay
+    def _forget_messages(self, event: records.Start, context: EventContext) -> None:
+        self._received.pop(event.node, None)
+
+    @after_replay
     def _record_step_down(self, event: records.Role, context: EventContext) -> None:
         step_down = context.model.leader_changes.step_down
         if event.was != "leader" or step_down is None:
             return
-        if (step_down.at, step_down.statement.node) == (context.at, event.node):
-            self._add(
-                past.PastStepDown(event.node, context.at, step_down.statement), context.model.position, context.model
-            )
+        if (step_down.at, step_down.statement.node) != (context.at, event.node):
+            return
+        received = self._received[event.node]
+        fact = step_down.statement
+        cause = fact.cause if isinstance(fact, LeaderSteppedDown) else None
+        silent_voters = received.find_silent_voters(context.node, event.mono) if cause == "no_majority" else ()
+        sender = received.find_sender_of_term(event.term) if cause == "higher_term" else None
+        line = past.PastStepDown(event.node, context.at, fact, silent_voters, sender)
+        self._add(line, context.model.position, context.model)
 
     @after_replay
     def _record_denial(self, event: records.Vote | records.PreVote, context: EventContext) -> None:
@@ -182,10 +214,13 @@ class NotableEvents(Tracker):
             return  # The voter is about to notice that its leader is gone, so this denial explains nothing.
         is_pre_vote = isinstance(event, records.PreVote)
         topic = event.candidate, rule, is_pre_vote
-        voters = self._deniers.setdefault(event.candidate, {}).setdefault(topic, set())
+        voters = self._deniers.setdefault(event.candidate, {}).setdefault(topic, {})
         if event.node not in voters:
-            voters.add(event.node)
-            denial = past.PastDenial(event.candidate, context.at, tuple(sorted(voters)), rule, is_pre_vote)
+            voters[event.node] = context.node.role
+            includes_leader = "leader" in voters.values()
+            denial = past.PastDenial(
+                event.candidate, context.at, tuple(sorted(voters)), rule, is_pre_vote, includes_leader
+            )
             self._add(denial, context.model.position, context.model, topic)
 
     @after_replay
@@ -226,10 +261,10 @@ class NotableEvents(Tracker):
     ) -> None:
         insort(self._rows, _Row(position, line, event, self._link_changes.find_line_in_force(model)), key=_get_position)
         del self._rows[:-MAX_RETAINED_EVENTS]
-        self._cached_list = None
+        self._cached_lists = None
 
 
-def _list_rows(rows: list[_Row]) -> list[past.PastEvent]:
+def _list_rows(rows: list[_Row]) -> _Lists:
     events_by_line: dict[Hashable, past.PastEvent] = {}
     for row in rows:
         if not isinstance(row.line, LinkLine):  # A change of links stays before its first effect.
@@ -237,4 +272,8 @@ def _list_rows(rows: list[_Row]) -> list[past.PastEvent]:
         if row.event is not None:
             events_by_line[row.line] = row.event
     fault_in_force = events_by_line.get(rows[-1].line_in_force) if rows else None
-    return shorten(rank_events(list(events_by_line.values()), fault_in_force), MAX_LISTED_EVENTS)
+    events = list(events_by_line.values())
+    lines = share_lines(events)
+    shared_fault = next((line.event for line in reversed(lines) if fault_in_force in line.parts), None)
+    ranked = rank_events([line.event for line in lines], shared_fault)
+    return _Lists(len(rows), events, shorten(ranked, MAX_LISTED_EVENTS))

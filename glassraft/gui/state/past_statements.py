@@ -33,6 +33,11 @@ class PastEvent(Statement):
     rank: int = field(default=0, kw_only=True, compare=False, repr=False)
     """If a list is too long, the event with the lowest rank leaves it first."""
 
+    @property
+    def short_text(self) -> str:
+        """The wording for a row in which `text` would wrap."""
+        return self.text
+
 
 @dataclass(frozen=True, slots=True)
 class PastProcessChange(PastEvent):
@@ -82,15 +87,28 @@ class PastTransfer(PastEvent):
 @dataclass(frozen=True, slots=True)
 class PastStepDown(PastEvent):
     fact: LeaderDisrupted | LeaderSteppedDown
+    silent_voters: tuple[int, ...] = ()
+    """The voters whose missing replies cost the leader its majority, if the events show them."""
+    sender: int | None = None
+    """The node whose message carried the higher term, if the events show it."""
+
+    @property
+    def short_text(self) -> str:
+        count = len(self.silent_voters)
+        return self._describe_silence(f"{count} nodes") if count > 1 else self.text
 
     @property
     def text(self) -> str:
         start = f"n{self.node} stepped down"
         if isinstance(self.fact, LeaderDisrupted):
-            return f"{start}: n{self.fact.disruptor} came back with a higher term."
+            return f"{start}: {self.fact.reason}."
         match self.fact.cause:
+            case "no_majority" if self.silent_voters:
+                return self._describe_silence(format_nodes(self.silent_voters))
             case "no_majority":
                 return f"{start}: it had lost contact with a majority."
+            case "higher_term" if self.sender is not None:
+                return f"{start}: n{self.sender} sent it the higher term {self.fact.term}."
             case "higher_term":
                 return f"{start}: it saw the higher term {self.fact.term}."
             case "transfer":
@@ -100,6 +118,9 @@ class PastStepDown(PastEvent):
             case _:
                 assert_never(self.fact.cause)
 
+    def _describe_silence(self, voters: str) -> str:
+        return f"n{self.node} stepped down: no reply from {voters}, so no majority."
+
 
 @dataclass(frozen=True, slots=True)
 class PastDenial(PastEvent):
@@ -108,14 +129,17 @@ class PastDenial(PastEvent):
     voters: tuple[int, ...]
     rule: DenialRule
     is_pre_vote: bool
+    includes_leader: bool = False
+    """Whether one of the voters was a leader itself."""
 
     @property
     def text(self) -> str:
         start = f"{format_nodes(self.voters)} denied n{self.node} a {'PreVote' if self.is_pre_vote else 'vote'}"
         if self.rule == "candidate_log_is_up_to_date":
             return f"{start}: n{self.node}'s log was behind."
-        subject = "they" if len(self.voters) > 1 else format_nodes(self.voters)
-        return f"{start}: {subject} still had a leader."
+        if len(self.voters) > 1:
+            return f"{start}: {'there was still' if self.includes_leader else 'they still had'} a leader."
+        return f"{start}: n{self.voters[0]} still {'acted as the' if self.includes_leader else 'had a'} leader."
 
 
 @dataclass(frozen=True, slots=True)
@@ -124,13 +148,35 @@ class PastLogRepair(PastEvent):
 
     @property
     def text(self) -> str:
+        return self.describe(f"n{self.node}")
+
+    def describe(self, subject: str) -> str:
         leader = f"n{self.fact.leader}" if self.fact.leader else "the leader"
         if isinstance(self.fact, SnapshotInstalled):
-            return f"n{self.node} installed {leader}'s snapshot up to entry {self.fact.index}."
+            return f"{subject} installed {leader}'s snapshot up to entry {self.fact.index}."
         entries = format_entry_range(self.fact.first, self.fact.last)
         if isinstance(self.fact, EntriesDeleted):
-            return f"n{self.node} deleted {entries}, which conflicted with {leader}'s log."
-        return f"n{self.node} caught up: {leader} sent it {entries}."
+            return f"{subject} deleted {entries}, which conflicted with {leader}'s log."
+        return f"{subject} caught up: {leader} sent it {entries}."
+
+
+@dataclass(frozen=True, slots=True)
+class PastRepetition(PastEvent):
+    """Several nodes were killed, stopped responding, or deleted the same entries. `node` was the last of them."""
+
+    earlier: tuple[PastEvent, ...]
+    last: PastProcessChange | PastLogRepair
+
+    @property
+    def text(self) -> str:
+        names = format_nodes([each.node for each in (*self.earlier, self.last)])
+        match self.last:
+            case PastLogRepair():
+                return self.last.describe(names)
+            case PastProcessChange(fact=ConnectionChanged(state="refusing")):
+                return f"{names} were killed."
+            case _:
+                return f"{names} stopped responding."
 
 
 @dataclass(frozen=True, slots=True)
@@ -179,4 +225,4 @@ class PastLeaseExpiry(PastEvent):
     def text(self) -> str:
         if self.job_count > 1:
             return f"No worker renewed the leases on {self.job_count:,} jobs, so they expired."
-        return f"The worker of job {self.job} fell silent, so its lease expired."
+        return f"No worker renewed the lease on job {self.job}, so it expired."

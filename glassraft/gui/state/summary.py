@@ -309,10 +309,18 @@ def _find_missing_voters(model: ClusterModel, status: QuorumStatus) -> leadershi
     states = {id: model.node_availability(id) for id in missing}
     if not status.reachable and set(states.values()) == {"killed"}:
         return leadership.VotersMissing(states, model.majority, are_all_killed=True)
+    tied_side = tuple(status.reachable) if _is_tied(model, status.reachable) else ()
     match _find_recent_step_down(model):
         case StepDown(at, LeaderSteppedDown(node=id, cause="no_majority")) if at > model.leader_changes.elected_at:
-            return leadership.VotersMissing(states, model.majority, id)
-    return leadership.VotersMissing(states, model.majority)
+            return leadership.VotersMissing(states, model.majority, id, tied_side=tied_side)
+    return leadership.VotersMissing(states, model.majority, tied_side=tied_side)
+
+
+def _is_tied(model: ClusterModel, side: Collection[int]) -> bool:
+    """Return whether a side is cut off from all other running voters, and these include a group of its size."""
+    others = [id for id in model.voters if id not in side and model.node_availability(id) == "running"]
+    groups = [set(model.find_reachable_voters(id)) for id in others]
+    return all(group.isdisjoint(side) for group in groups) and any(len(group) == len(side) for group in groups)
 
 
 def describe_missing_voters(model: ClusterModel, status: QuorumStatus) -> str:
