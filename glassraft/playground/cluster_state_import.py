@@ -14,7 +14,7 @@ from glassraft.explain import ClusterState
 from glassraft.playground.history_tree import HOLD_ALL_MESSAGES_COMMAND
 
 LOG_ENTRIES_NEEDED_TO_RECREATE_JOBS = 2
-"""Commit index that all nodes need before jobs are imported: one log entry submits the jobs, and one claims them."""
+"""Entries that all nodes must have committed before jobs are imported: one submits the jobs, and one claims them."""
 
 
 def cluster_state_to_script(cluster_state: ClusterState, jobs: Iterable[tuple[str, str]] = ()) -> list[str]:
@@ -32,11 +32,7 @@ def cluster_state_to_script(cluster_state: ClusterState, jobs: Iterable[tuple[st
     return [
         f"cluster {len(ids)}{names}",
         *(_script_line_for_node_state(cluster_state, cluster_state.node(id)) for id in ids),
-        *(
-            _script_line_for_initial_jobs(jobs)
-            if all(cluster_state.node(id).commit_index >= LOG_ENTRIES_NEEDED_TO_RECREATE_JOBS for id in ids)
-            else ()
-        ),
+        *(_script_line_for_initial_jobs(jobs) if _has_room_for_jobs(cluster_state) else ()),
         HOLD_ALL_MESSAGES_COMMAND,
         "begin",
         *(line for flight in cluster_state.under_way for line in _script_line_for_message(cluster_state, flight)),
@@ -65,6 +61,18 @@ def drop_unimportable_messages(cluster_state: ClusterState) -> ClusterState:
 def with_basic_raft_settings(cluster_state: ClusterState) -> ClusterState:
     """Return the cluster state with the nodes' settings cleared, as a playground runs basic Raft without pre-vote."""
     return replace(cluster_state, nodes={id: replace(node, settings={}) for id, node in cluster_state.nodes.items()})
+
+
+def _has_room_for_jobs(cluster_state: ClusterState) -> bool:
+    """Return whether all nodes have committed enough entries to hold the jobs, apart from configuration entries."""
+    nodes = [cluster_state.node(id) for id in _list_node_ids(cluster_state)]
+    commit_index = min(node.commit_index for node in nodes)
+    occupied = {index for index in map(_find_configuration_index, nodes) if 0 < index <= commit_index}
+    return commit_index - len(occupied) >= LOG_ENTRIES_NEEDED_TO_RECREATE_JOBS
+
+
+def _find_configuration_index(node: ReplayedNode) -> int:
+    return max((index for index, (kind, _) in node.recent.items() if kind == "configuration"), default=0)
 
 
 def _script_line_for_initial_jobs(jobs: Iterable[tuple[str, str]]) -> Iterator[str]:
@@ -99,7 +107,7 @@ def _script_line_for_node_state(cluster_state: ClusterState, node: ReplayedNode)
         "match": ",".join(f"n{peer}:{index}" for peer, index in sorted(node.match_index.items())),
         "members": ",".join(map(_node_name, node.members)) or "none",
         "learners": ",".join(map(_node_name, node.learners)),
-        "configured": max((index for index, (kind, _) in node.recent.items() if kind == "configuration"), default=0),
+        "configured": _find_configuration_index(node),
     }
     role = node.role if _is_node_alive(cluster_state, node.id) else "down"
     return " ".join([f"given n{node.id} {role}", *(f"{key}={value}" for key, value in options.items() if value)])

@@ -160,3 +160,12 @@ def test_member_without_events_is_imported_as_down() -> None:
 def test_cluster_needs_one_name_per_node(names: str) -> None:
     with pytest.raises(ScenarioError, match="names must list 3 different nodes"):
         Playground([f"cluster 3 names={names}"])
+
+
+def test_jobs_are_omitted_if_a_configuration_entry_leaves_no_room_for_them() -> None:
+    with closing(make_playground(3, ("timeout n1", "flow", "remove n1 n3", "flow", "heartbeat n1", "flow"))) as before:
+        state = cluster_state(before)
+    for node in state.nodes.values():
+        node.commit_index = 2
+    script = cluster_state_to_script(state, [("nap", "running")])
+    assert not any(line.startswith("holds") for line in script)

@@ -2,12 +2,13 @@
 
 playground/cluster_state_import.py generates these commands from the state of a real cluster. After `begin`, only
 the Raft rules change the state. The contents of the original entries are unknown, so Tick commands replace them.
+Up to two committed entries submit and claim the declared jobs, so that a new node can build the queue from the log.
 """
 
 import re
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
-from itertools import pairwise
+from itertools import islice, pairwise
 from typing import TYPE_CHECKING, Any, Final
 
 from glassraft.jobqueue.commands import commands
@@ -247,7 +248,9 @@ class _InitialStateInstaller:
         self, scenario: "Scenario", states: Mapping[int, InitialNodeState], jobs: tuple[Sequence[str], Sequence[str]]
     ) -> None:
         """Prepare to install the declared node states. `jobs` holds the task names of running and of ready jobs."""
-        self._world, self._states, self._jobs = scenario.world, states, jobs
+        self._world = scenario.world
+        self._states = states
+        self._commit_indexes = sorted({state.commit for state in states.values()})
         self._configurations = {
             (state.configured, state.term_at(state.configured)): state.configuration
             for state in states.values()
@@ -259,6 +262,8 @@ class _InitialStateInstaller:
             (state.configuration for state in states.values() if not state.configured), founders
         )
         """Configuration that applies if a log has no configuration entry, or if that entry is truncated."""
+        self._job_commands = self._place_job_commands(self._encode_job_commands(*jobs))
+        """The commands that create the declared jobs, by log index."""
 
     def _encode_configuration(self, configuration: Configuration) -> str:
         return encode_configuration(configuration, self._world.addresses, INITIAL_ENTRY_TIMESTAMP_MS)
@@ -286,53 +291,73 @@ class _InitialStateInstaller:
         configuration = self._configurations.get((index, term))
         if configuration is not None:
             return Entry(index, term, "configuration", self._encode_configuration(configuration))
+        if index in self._job_commands:
+            return Entry(index, term, "command", self._job_commands[index])
         text = commands.encode_command("Tick", commands.encode_time_tick_command(), INITIAL_ENTRY_TIMESTAMP_MS)
         return Entry(index, term, "command", text)
 
     def _build_queue_databases(self) -> Mapping[int, SerializedQueueDatabase]:
         """Return a serialized queue database for each declared commit index, by applying entries to a state machine."""
-        commit_indexes = sorted({state.commit for state in self._states.values()})
         queue = InMemoryQueueDisk(
             lambda name: None,
             self._world.components.store,
             InMemoryRaftDisk(lambda name: None),
             self._encode_configuration(self._base_configuration),
         )
-        running, ready = self._jobs
-        before = commit_indexes[0] - bool(running or ready) - bool(running)
-        if before < 0:
-            raise ScenarioError("`holds` needs committed entries to create its jobs: increase commit= on every node")
-        queue.set_applied_position(LogPosition(self._term_of_committed_entry(before) if before else 0, before))
+        start = self._count_skippable_entries()
+        queue.set_applied_position(LogPosition(self._term_of_committed_entry(start) if start else 0, start))
         queue.open()
-        self._add_initial_jobs(queue, before, running, ready)
-        images = {commit_indexes[0]: queue.committed_database_copy}
-        for before, index in pairwise(commit_indexes):
-            entries = [
-                self._make_placeholder_entry(each, self._term_of_committed_entry(each))
-                for each in range(before + 1, index + 1)
-            ]
-            queue.apply_entries(entries)
+        self._world.queue_checks.digests[start] = queue.machine.state_digest
+        images = {}
+        for applied, commit in pairwise([start, *self._commit_indexes]):
+            for index in range(applied + 1, commit + 1):
+                self._apply_committed_entry(queue, index)
             queue.commit_transaction()
-            images[index] = queue.committed_database_copy
+            images[commit] = queue.committed_database_copy
         return images
 
-    def _add_initial_jobs(
-        self, queue: InMemoryQueueDisk, before: int, running: Sequence[str], ready: Sequence[str]
-    ) -> None:
-        """Apply entries that submit the initial jobs and let an external worker claim the running ones."""
+    def _count_skippable_entries(self) -> int:
+        """Return the number of leading entries that create no job, and that no node will ever apply.
+
+        A new node applies a complete log from its start. If every log is compacted, it gets a snapshot instead.
+        """
+        if any(state.base.index == 0 for state in self._states.values()):
+            return 0
+        return min(self._job_commands) - 1 if self._job_commands else self._commit_indexes[0]
+
+    def _apply_committed_entry(self, queue: InMemoryQueueDisk, index: int) -> None:
+        """Apply an entry, and record the digest and response that a node must reproduce if it applies it later."""
+        entry = self._make_placeholder_entry(index, self._term_of_committed_entry(index))
+        [outcome] = queue.apply_entries([entry])
+        checks = self._world.queue_checks
+        checks.digests[index] = queue.machine.state_digest
+        checks.responses[index] = outcome.response
+        if index in self._job_commands:
+            checks.compare_with_model(self._world.time.now, entry, outcome)
+
+    def _encode_job_commands(self, running: Sequence[str], ready: Sequence[str]) -> Sequence[str]:
+        """Return the commands that submit the initial jobs and let an external worker claim the running ones."""
         if not (running or ready):
-            return
+            return ()
         timestamp_ms = next(iter(self._world.nodes.values())).clock.wall_ms()
         jobs = commands.check_submit_jobs_command([{"task": task} for task in (*running, *ready)])
         texts = [commands.encode_command("Submit", jobs, timestamp_ms)]
         if running:
             take = commands.check_claim_jobs_command("elsewhere", [DEFAULT_QUEUE], len(running), INITIAL_JOB_LEASE_MS)
             texts.append(commands.encode_command("Take", take, timestamp_ms))
-        for index, text in enumerate(texts, before + 1):
-            entry = Entry(index, self._term_of_committed_entry(index), "command", text)
-            [outcome] = queue.apply_entries([entry])
-            self._world.queue_checks.compare_with_model(self._world.time.now, entry, outcome)
-        queue.commit_transaction()
+        return texts
+
+    def _place_job_commands(self, texts: Sequence[str]) -> Mapping[int, str]:
+        """Assign commands to the last entries that every node has committed, except those that hold a configuration."""
+        free_indexes = (
+            index
+            for index in range(self._commit_indexes[0], 0, -1)
+            if (index, self._term_of_committed_entry(index)) not in self._configurations
+        )
+        indexes = sorted(islice(free_indexes, len(texts)))
+        if len(indexes) < len(texts):
+            raise ScenarioError("`holds` needs committed entries to create its jobs: increase commit= on every node")
+        return dict(zip(indexes, texts, strict=True))
 
     def _term_of_committed_entry(self, index: int) -> int:
         """Return the term of a committed entry, or the lowest snapshot term if all nodes have compacted it."""
