@@ -1,5 +1,7 @@
 """Checks that a window shows a moment that the cluster was in, and draws the text of the statements that it chose."""
 
+from collections.abc import Sequence
+
 from glassraft.gui.scene.cluster_diagram import partition_sides
 from glassraft.gui.scene.simple import simple_view
 from glassraft.gui.state.event_ranking import shorten
@@ -33,9 +35,14 @@ def check_that_majority_and_commit_appear_together(truth: Truth) -> None:
 def check_sides_of_partition(truth: Truth) -> None:
     model = truth.context.model
     for side in partition_sides.find_sides(model):
-        configurations = [truth.nodes[id].voters for id in side]
-        has_majority = any(2 * sum(id in side for id in voters) > len(voters) for voters in configurations)
-        assert partition_sides.name_side(model, side) == ("majority" if has_majority else "minority")
+        name = partition_sides.name_side(model, side)
+        assert (name == "majority") == is_majority(truth, [id for id in side if model.is_node_running(id)])
+        assert (name == "minority") != is_majority(truth, side)
+
+
+def is_majority(truth: Truth, ids: Sequence[int]) -> bool:
+    configurations = [truth.nodes[id].voters for id in ids]
+    return any(2 * sum(id in ids for id in voters) > len(voters) for voters in configurations)
 
 
 @each_frame

@@ -1,4 +1,4 @@
 """Drawing primitives that do not depend on Tk: shapes, colours, layout and rasterization.
 
-Reading order: shapes.py, theme.py, layout.py, raster.py, shapes_to_polygons.py.
+Reading order: shapes.py, theme.py, layout.py, clipping.py, raster.py, shapes_to_polygons.py.
 """

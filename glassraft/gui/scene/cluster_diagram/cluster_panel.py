@@ -71,9 +71,14 @@ def draw(context: RenderContext) -> DisplayList:
     focused_nodes = find_lesson_focus(context).nodes
     for id, (x, y) in layout.centres.items():
         halo = context.theme.focus if id in focused_nodes else ""
+        caption = _draw_node_caption(context, layout, id)
+        if caption is not None:  # The mask precedes the halo, so that it cuts no notch into it.
+            shapes += partition_sides.draw_mask(context, layout, sides, caption, margin_px=3)
         shapes += _draw_node(
             context, layout, id, x, y, context.theme.highlight if context.view.selected == id else halo
         )
+        if caption is not None:
+            shapes.append(caption)
         r = layout.timer_arc_radius
         if context.playground_step is not None:
             areas.append(ClickableArea(("timer", id), Annulus(x, y, layout.node_radius + 2, r + 4)))
@@ -183,7 +188,6 @@ def _draw_node(
     if context.peer_knowledge is not None and id in context.peer_knowledge:
         known = context.peer_knowledge[id]
         yield from node_perspective.draw_peer(context, layout, id, known, x, y)
-        yield from _draw_node_caption(context, layout, id, node_perspective.peer_caption_text(context, known))
         return
     yield from _circle_node_if_voted_for_leader(context, layout, id, x, y)
     if state in ("running", "paused", "waiting"):
@@ -193,8 +197,6 @@ def _draw_node(
     if node.repair is not None:
         offset, radius = layout.node_radius * 0.76, 8 if layout.needs_small_fonts else 10
         yield from glyphs.draw_damage_mark(f"n{id} damage", x + offset, y - offset, radius, context.theme)
-    caption = node_caption_text(context, node, state, is_short=layout.is_narrow)
-    yield from _draw_node_caption(context, layout, id, caption)
 
 
 def _circle_node_if_voted_for_leader(
@@ -336,17 +338,20 @@ def _remaining_timer_fraction(context: RenderContext, node: ReplayedNode, paused
     return max(0, round(min(fraction, 1.0) / TIMER_ARC_RESOLUTION)) * TIMER_ARC_RESOLUTION
 
 
-def _draw_node_caption(context: RenderContext, layout: NodeRingLayout, id: int, text: str) -> Iterator[Shape]:
+def _draw_node_caption(context: RenderContext, layout: NodeRingLayout, id: int) -> Text | None:
+    node, state = context.model.node(id), context.model.node_availability(id)
+    if context.peer_knowledge is not None and id in context.peer_knowledge:
+        text = node_perspective.peer_caption_text(context, context.peer_knowledge[id])
+    else:
+        text = node_caption_text(context, node, state, is_short=layout.is_narrow)
     if not text:
-        return
+        return None
     width = context.measure(text, "label")
-    is_paused_leader = context.model.node_availability(id) == "paused" and context.model.node(id).role == "leader"
+    is_paused_leader = state == "paused" and node.role == "leader"
     has_crown = context.is_leader(id) or is_paused_leader
     x, y = layout.caption_centre(id, width, has_crown=has_crown)
     x = max(width / 2 + 9, min(context.width - 9 - width / 2, x))
-    mask = Box(x - width / 2 - 3, y - 7, x + width / 2 + 3, y + 8)
-    yield Rect(f"n{id} caption mask", *mask, context.theme.panel, layer=ZOrder.MASKS)
-    yield Text(f"n{id} caption", x, y, text, context.theme.muted, "label", "center")
+    return Text(f"n{id} caption", x, y, text, context.theme.muted, "label", "center")
 
 
 def node_caption_text(context: RenderContext, node: ReplayedNode, state: str, *, is_short: bool = False) -> str:

@@ -5,8 +5,11 @@ from collections.abc import Iterator, Sequence
 from functools import lru_cache
 from typing import Final
 
-from glassraft.gui.drawing.layout import NodeRingLayout
-from glassraft.gui.drawing.shapes import Point, Polygon, Shape, Text, ZOrder
+from glassraft.gui.drawing.clipping import clip_polygon
+from glassraft.gui.drawing.layout import Box, NodeRingLayout
+from glassraft.gui.drawing.popups import expand_box
+from glassraft.gui.drawing.shapes import Point, Polygon, Rect, Shape, Text, ZOrder
+from glassraft.gui.drawing.theme import FONTS
 from glassraft.gui.scene.render_context import RenderContext
 from glassraft.gui.state.cluster_model import ClusterModel
 
@@ -16,6 +19,8 @@ PADDING_PX: Final = 10.0
 
 LABEL_OFFSET_PX: Final = 28.0
 """The distance between the label of a side of two nodes and their link."""
+
+LETTER_HEIGHT_PER_FONT_SIZE: Final = 0.75
 
 
 def find_sides(model: ClusterModel) -> Sequence[Sequence[int]]:
@@ -32,20 +37,42 @@ def find_sides(model: ClusterModel) -> Sequence[Sequence[int]]:
 
 
 def name_side(model: ClusterModel, side: Sequence[int]) -> str:
-    """Return "majority" if a side is a majority of the configuration that one of its own nodes uses."""
-    configurations = [model.node(id).members or model.voters for id in side]
-    has_majority = any(len(set(side).intersection(voters)) > len(voters) / 2 for voters in configurations)
-    return "majority" if has_majority else "minority"
+    """Return "majority" or "minority", or "" if a side would have a majority once its paused nodes resume."""
+    if _is_majority(model, [id for id in side if model.node_availability(id) == "running"]):
+        return "majority"
+    return "" if _is_majority(model, side) else "minority"
+
+
+def _is_majority(model: ClusterModel, ids: Sequence[int]) -> bool:
+    """Return whether some nodes are a majority of the configuration that one of them uses."""
+    configurations = [model.node(id).members or model.voters for id in ids]
+    return any(len(set(ids).intersection(voters)) > len(voters) / 2 for voters in configurations)
 
 
 def draw(context: RenderContext, layout: NodeRingLayout, sides: Sequence[Sequence[int]]) -> Iterator[Shape]:
     """Draw each side's area. A side of several nodes also says whether it has a majority."""
     theme = context.theme
-    for number, side in enumerate(sides):
-        centres = tuple(layout.centres[id] for id in side)
-        corners = _find_outline(centres, layout.timer_arc_radius + PADDING_PX)
+    for number, corners in enumerate(_list_outlines(layout, sides)):
         yield Polygon(f"side {number}", 0, 0, corners, theme.link, theme.dead_outline, 2, layer=ZOrder.BACKGROUND)
-    yield from draw_labels(context, layout, sides)
+    for label in draw_labels(context, layout, sides):
+        # A margin would break the link that passes the label of two nodes, which would then look cut.
+        yield from draw_mask(context, layout, sides, label, margin_px=0)
+        yield label
+
+
+def draw_mask(
+    context: RenderContext, layout: NodeRingLayout, sides: Sequence[Sequence[int]], label: Text, *, margin_px: float
+) -> Iterator[Shape]:
+    """Hide the lines behind a centred label, by repainting the panel and the parts of any sides that lie there."""
+    theme = context.theme
+    half_width = context.measure(label.text, label.font) / 2 + margin_px
+    half_height = FONTS[label.font].size * LETTER_HEIGHT_PER_FONT_SIZE / 2 + margin_px
+    box = Box(label.x - half_width, label.y - half_height, label.x + half_width, label.y + half_height + 1)
+    yield Rect(f"{label.key} mask", *box, theme.panel, layer=ZOrder.MASKS)
+    for number, outline in enumerate(_list_outlines(layout, sides)):
+        if corners := clip_polygon(outline, expand_box(box, 1)):  # The overlap prevents a seam from rounding.
+            key = f"{label.key} mask {number}"
+            yield Polygon(key, 0, 0, corners, theme.link, background=theme.link, layer=ZOrder.MASKS)
 
 
 def draw_labels(context: RenderContext, layout: NodeRingLayout, sides: Sequence[Sequence[int]]) -> Iterator[Text]:
@@ -59,8 +86,13 @@ def draw_labels(context: RenderContext, layout: NodeRingLayout, sides: Sequence[
             scale = LABEL_OFFSET_PX / math.hypot(x1 - x0, y1 - y0)
             x, y = x + (y1 - y0) * scale, y - (x1 - x0) * scale
         clearance = min(math.dist((x, y), centre) for centre in layout.centres.values()) - layout.timer_arc_radius
-        if clearance > context.measure(text, "lesson strong") / 2:
+        if text and clearance > context.measure(text, "lesson strong") / 2:
             yield Text(f"side {number} label", x, y, text, theme.ink, "lesson strong", "center")
+
+
+def _list_outlines(layout: NodeRingLayout, sides: Sequence[Sequence[int]]) -> Iterator[tuple[Point, ...]]:
+    for side in sides:
+        yield _find_outline(tuple(layout.centres[id] for id in side), layout.timer_arc_radius + PADDING_PX)
 
 
 @lru_cache(maxsize=16)
