@@ -19,8 +19,8 @@ TERM_HUES = ("blue", "orange", "green", "pink", "blue", "purple")
 GREYSCALE_TERM_COLOURS = ("#1F1F1F", "#A6A6A6", "#5C5C5C", "#C9C9C9", "#818181", "#3D3D3D")
 """Greys that replace the term colours in print, ordered for the greatest contrast between consecutive terms."""
 
-# White text on these term colours has a contrast ratio below 3:1.
-_PALE_TERM_COLOURS = frozenset(("#E69F00", "#56B4E9", "#A6A6A6", "#C9C9C9"))
+MIN_TEXT_CONTRAST: Final = 4.5
+"""The contrast ratio that WCAG 2 requires of ordinary text at level AA."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -122,7 +122,9 @@ class Theme:
     def text_colour_on_term(self, term: int) -> str:
         """Return a text colour that is legible on a background filled with the given Raft term's colour."""
         colour = self.term_colour(term)
-        return blend_colours(colour, "#000000", 0.32) if colour in _PALE_TERM_COLOURS else "#FFFFFF"
+        if measure_contrast("#FFFFFF", colour) >= MIN_TEXT_CONTRAST:
+            return "#FFFFFF"
+        return make_legible(blend_colours(colour, "#000000", 0.32), colour)
 
     def text_colour_on_term_tint(self, term: int) -> str:
         """Return a text colour that is legible on a paler shade of the given Raft term's colour."""
@@ -193,3 +195,24 @@ def blend_colours(colour: str, other: str, weight: float) -> str:
     """Blend two "#RRGGBB" colours. `weight` (0 to 1) is the proportion of the first."""
     pairs = ((int(colour[i : i + 2], 16), int(other[i : i + 2], 16)) for i in (1, 3, 5))
     return "#" + "".join(f"{round(a * weight + b * (1 - weight)):02X}" for a, b in pairs)
+
+
+@cache
+def make_legible(ink: str, background: str) -> str:
+    """Return `ink`, darkened or lightened as far as necessary to reach `MIN_TEXT_CONTRAST` on `background`."""
+    extreme = max("#000000", "#FFFFFF", key=lambda colour: measure_contrast(colour, background))
+    shades = (blend_colours(extreme, ink, percent / 100) for percent in range(0, 100, 10))
+    return next((shade for shade in shades if measure_contrast(shade, background) >= MIN_TEXT_CONTRAST), extreme)
+
+
+@cache
+def measure_contrast(colour: str, other: str) -> float:
+    """Return the contrast ratio of two colours, from 1 to 21, as WCAG 2 defines it."""
+    darker, lighter = sorted((_measure_luminance(colour), _measure_luminance(other)))
+    return (lighter + 0.05) / (darker + 0.05)
+
+
+def _measure_luminance(colour: str) -> float:
+    channels = (int(colour[i : i + 2], 16) / 255 for i in (1, 3, 5))
+    red, green, blue = (each / 12.92 if each <= 0.04045 else ((each + 0.055) / 1.055) ** 2.4 for each in channels)
+    return 0.2126 * red + 0.7152 * green + 0.0722 * blue

@@ -15,7 +15,7 @@ from glassraft.events import ReplayedNode
 from glassraft.gui.drawing.layout import NARROW_PANEL_WIDTH, Box
 from glassraft.gui.drawing.popups import expand_box
 from glassraft.gui.drawing.shapes import Circle, ClickableArea, DisplayList, Polygon, Rect, Shape, Text, ZOrder
-from glassraft.gui.drawing.theme import FONTS, blend_colours
+from glassraft.gui.drawing.theme import FONTS, blend_colours, make_legible
 from glassraft.gui.scene import glyphs
 from glassraft.gui.scene.log_grid.log_cell_text import (
     MARKER_WIDTH,
@@ -128,7 +128,7 @@ def _draw_log_row(context: RenderContext, logs: VisibleLogs, row: int, id: int) 
         x = logs.columns[last_column + 1].x0 + 2
         yield Text(f"{key} more", x, middle, "unreported", theme.muted, "label", max_width=context.width - x - 1)
     if node.last_index and last_column < 0:
-        yield Text(f"{key} ends", cells.left, middle, f"ends at {node.last_index:,}", theme.faint, "label")
+        yield Text(f"{key} ends", cells.left, middle, f"ends at {node.last_index:,}", theme.muted, "label")
     beyond = node.last_index - logs.columns[-1].indexes[-1]
     if beyond > 0:
         x = logs.columns[-1].x1 + COLUMN_SPACING
@@ -182,13 +182,15 @@ def _draw_cell(
         label = label._replace(action=change.action, subject=f"n{change.node}", short_subject=f"n{change.node}")
     ink = theme.muted if label.is_bookkeeping else theme.text_colour_on_term_tint(term)
     if node.commit_index < indexes.start:
-        yield Rect(key, *box, fill=theme.panel, outline=colour, width=1 if label.is_bookkeeping else 2)
+        cell = Rect(key, *box, fill=theme.panel, outline=colour, width=1 if label.is_bookkeeping else 2)
     elif label.is_bookkeeping:
         ink = blend_colours(theme.ink, theme.muted, 0.4)
-        yield Rect(key, *box, fill=blend_colours(colour, theme.panel, BOOKKEEPING_OPACITY))
+        cell = Rect(key, *box, fill=blend_colours(colour, theme.panel, BOOKKEEPING_OPACITY))
     else:
         ink = theme.text_colour_on_term(term) if opacity == 1 else theme.ink  # A faded fill is close to the panel's.
-        yield Rect(key, *box, fill=blend_colours(colour, theme.panel, 0.95))
+        cell = Rect(key, *box, fill=blend_colours(colour, theme.panel, 0.95))
+    yield cell
+    ink = make_legible(ink, cell.fill)
     if node.commit_index in indexes[:-1]:  # Only the end of the run is outlined.
         left = box.x1 - max(4.0, box.width * (indexes[-1] - node.commit_index) / len(indexes))
         yield Rect(f"{key} uncommitted", left, box.y0, box.x1, box.y1, fill=theme.panel, outline=colour, width=1)
