@@ -61,7 +61,8 @@ class StopSignals:
             self._should_interrupt = False
 
     def _handle_signal(self, number: int, _frame: object) -> None:
-        if self._should_interrupt:
-            self._should_interrupt = False
+        # Python discards an exception that is raised in a finalizer, so a later signal must interrupt again.
+        is_cleaning_up = isinstance(sys.exception(), KeyboardInterrupt)
+        if self._should_interrupt and not is_cleaning_up:
             raise KeyboardInterrupt
         self._pending_signals.put(number)
