@@ -144,3 +144,9 @@ def test_lessons_key_returns_to_the_course_without_a_second_window(lesson_driver
     lesson_driver.press("m")
     lesson_driver.wait_until(lambda: not window.is_open or bool(opened))
     assert opened == []
+
+
+@pytest.mark.parametrize("key", ["Return", "KP_Enter"])
+def test_either_enter_key_continues_the_lesson(lesson_driver: WindowDriver, key: str) -> None:
+    lesson_driver.press("a", key)
+    assert lesson_driver.window.guide.has_step_run

@@ -24,6 +24,8 @@ from glassraft.gui.controllers.node_and_network_actions import (
 
 KeyHandler = Callable[[Any], None]
 
+ALL_EVENTS_KEY: Final = "b"
+
 
 class KeyBinding(NamedTuple):
     """A binding for one key or a group of related keys, with its label and description for the help overlay."""
@@ -90,6 +92,7 @@ KEY_BINDINGS: Final = (
     KeyBinding("E", "show only what the selected node knows", {"e": lambda window: window.toggle_node_perspective()}),
     KeyBinding("T", "try from here: continue in a playground", {"t": lambda window: window.open_playground()}),
     KeyBinding("M", "open the lessons", {"m": lambda window: window.open_course()}),
+    KeyBinding("B", "show or hide all events so far", {ALL_EVENTS_KEY: lambda window: window.show_all_events()}),
     KeyBinding("Z", "show or hide the details", {"z": lambda window: window.toggle_details()}),
     KeyBinding(
         "← →",

@@ -41,6 +41,7 @@ class WindowCapabilities:
     has_menus: bool = True
     can_control_nodes: bool = True
     """Whether the user can kill and restart nodes. It is false if they were started by hand."""
+    can_show_all_events: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -117,6 +118,13 @@ class RenderContext:
     def notable_events(self) -> Sequence[PastEvent]:
         """The last few notable events up to the displayed point in time, oldest first."""
         return self.model.notable_events.list_latest() if self.playback is None else self.playback.list_notable_events()
+
+    @property
+    def all_notable_events(self) -> Sequence[PastEvent]:
+        """All retained notable events up to the displayed point in time, oldest first."""
+        if self.playback is None:
+            return self.model.notable_events.list_all()
+        return self.playback.list_all_notable_events()
 
     @property
     def violated_invariants(self) -> Sequence[str]:

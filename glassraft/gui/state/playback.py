@@ -127,6 +127,10 @@ class Playback:
         """Return the last few notable events up to the displayed time."""
         return self.present.notable_events.list_latest(None if self.model is self.present else self._position)
 
+    def list_all_notable_events(self) -> Sequence[PastEvent]:
+        """Return all retained notable events up to the displayed time."""
+        return self.present.notable_events.list_all(None if self.model is self.present else self._position)
+
     def violated_invariants(self) -> Sequence[str]:
         """Return the names of the invariants that were violated up to the displayed time."""
         violations = self.present.violations

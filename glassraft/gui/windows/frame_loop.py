@@ -363,6 +363,7 @@ class ClusterWindowBase(Window):
             has_playground,
             suggests_opening_log=has_logs and not self.runner.has_opened_log,
             can_control_nodes=self._can_control_nodes(),
+            can_show_all_events=True,
         )
         size = box.width, box.height
         shown, measure = self.playback.model, self.surface.measure_text_width

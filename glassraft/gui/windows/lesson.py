@@ -11,7 +11,7 @@ from operator import methodcaller
 from typing import Final
 
 from glassraft.errors import GlassraftError
-from glassraft.gui.controllers.key_bindings import KeyBinding, index_bindings_by_key_name
+from glassraft.gui.controllers.key_bindings import ALL_EVENTS_KEY, KeyBinding, index_bindings_by_key_name
 from glassraft.gui.drawing import layout
 from glassraft.gui.drawing.layout import Box
 from glassraft.gui.drawing.theme import LIGHT_THEME, Theme
@@ -35,14 +35,17 @@ def add_lesson_key_bindings(keys: Sequence[KeyBinding]) -> Sequence[KeyBinding]:
 
     The letters of the answers never do anything else in a lesson, so their usual actions need Shift.
     """
-    lesson_keys, answer_labels = {" ", "Left", "Right"}, {*ANSWER_CHOICE_LETTERS.upper()}
+    omitted_keys = {" ", "Left", "Right", ALL_EVENTS_KEY}  # A lesson has its text in place of the list of events.
+    answer_labels = {*ANSWER_CHOICE_LETTERS.upper()}
     forward, back = (lambda window: window.next_step()), (lambda window: window.previous_step())
     forward_unless_closing = methodcaller("next_step_unless_closing")
-    kept = [_remove_handlers(key, ("Prior", "Next")) for key in keys if not lesson_keys & set(key.handlers)]
+    kept = [_remove_handlers(key, ("Prior", "Next")) for key in keys if not omitted_keys & set(key.handlers)]
     return (
         KeyBinding("A … F", "choose an answer"),
         KeyBinding(
-            "Space →", "continue the lesson, or skip the animation", {" ": forward, "Return": forward, "Right": forward}
+            "Space →",
+            "continue the lesson, or skip the animation",
+            dict.fromkeys((" ", "Return", "KP_Enter", "Right"), forward),
         ),
         KeyBinding("←", "previous step of the lesson", {"Left": back}),
         KeyBinding("PgDn", "continue, on a presenter's remote", {"Next": forward_unless_closing}),

@@ -11,6 +11,7 @@ from glassraft.events import INVARIANTS
 from glassraft.explain import ClusterState, why_not_leader
 from glassraft.gui.controllers import menus
 from glassraft.gui.controllers.key_bindings import (
+    ALL_EVENTS_KEY,
     BINDINGS_BY_KEY_NAME,
     KEY_BINDINGS,
     KeyBinding,
@@ -29,7 +30,7 @@ from glassraft.gui.scene.history import timeline
 from glassraft.gui.scene.log_grid import log_panel
 from glassraft.gui.scene.overlays import popups
 from glassraft.gui.scene.side_tabs import event_list, jobs_tab, raft_rules_tab, scenario_script_tab, spacetime_diagram
-from glassraft.gui.scene.simple import simple_view
+from glassraft.gui.scene.simple import events_link, simple_view
 from glassraft.gui.state.cluster_model import ClusterModel
 from glassraft.gui.state.event_history import position_after_time
 from glassraft.gui.state.playback import PLAYBACK_SPEEDS
@@ -127,6 +128,16 @@ class MainWindow(ClusterWindowBase):
                 needs_full_width = options is None or options["is_lesson"]
                 self.surface.set_min_size(MIN_WINDOW_SIZE if needs_full_width else MIN_SIMPLE_WINDOW_SIZE)
             self.lay_out_panels()
+
+    def lay_out_panels(self) -> None:
+        super().lay_out_panels()
+        if self.panels.events_card is not None:  # Its place and its line breaks depend on the summary's panel.
+            self.show_all_events()
+
+    def show_all_events(self) -> None:
+        if self.model.runs_student_code:  # The lines would give reasons for what that code does.
+            return self._show_notice("the events of your own Raft are listed only in the tabs")
+        self.panels.open_events_card(self._make_render_context)
 
     # Input
 
@@ -251,6 +262,8 @@ class MainWindow(ClusterWindowBase):
             case ("verdict",) if self.model.verdict is not None:
                 card = explanation_popup_text.explain_verdict(self.model.verdict)
                 self.panels.open_explanation_popup(card, name, None, self._make_render_context)
+            case events_link.TARGET:
+                self.show_all_events()
             case ("invariants",):
                 self._show_list_overlay("Safety invariants", *self._describe_invariants())
             case ("key", str(key)):
@@ -475,9 +488,9 @@ class MainWindow(ClusterWindowBase):
         name = event.character.lower() or event.key
         if name not in index_bindings_by_key_name(self.key_bindings):
             return  # An unbound key, such as Shift.
-        had_overlay = self.panels.overlay is not None
+        open_popups = {"?": self.panels.overlay, ALL_EVENTS_KEY: self.panels.events_card}
         self.panels.close_overlay()
-        if name != "?" or not had_overlay:
+        if open_popups.get(name) is None:  # The key that opens a pop-up also closes it.
             self.press_key(name)
 
     def press_key(self, name: str) -> None:

@@ -11,7 +11,7 @@ from glassraft.gui.drawing.shapes import ClickableArea, DisplayList
 from glassraft.gui.drawing.theme import Theme
 from glassraft.gui.narration.explanation_popup_text import ExplanationCard
 from glassraft.gui.scene import RenderContext, draw_panel
-from glassraft.gui.scene.overlays import explanation_card, verdict_banner
+from glassraft.gui.scene.overlays import events_card, explanation_card, verdict_banner
 from glassraft.gui.state.view_state import ClickTarget
 from glassraft.gui.surface import MenuItem, PointerEvent, PointerPressed, Surface
 
@@ -48,6 +48,8 @@ class WindowPanels:
         """The position of the overlay in the window, or None if it is closed."""
         self.card: ExplanationCard | None = None
         """The explanatory pop-up that the overlay shows, or None if the overlay is closed or shows something else."""
+        self.events_card: events_card.EventsCard | None = None
+        """The list of all events, if the overlay shows it."""
         self._surface, self._theme = surface, theme
         self._overlay_anchor: Box | None = None
         self._tooltip = ""
@@ -166,8 +168,30 @@ class WindowPanels:
             left, top = layout.position_popup(
                 expand_box(beside, POPUP_GAP_PX), width, height, Box(0, 0, window_width, bottom)
             )
-        self.overlay, self._overlay_anchor = Box(left, top, left + width, top + height), beside
-        self._surface.place_panel(OVERLAY_PANEL, self.overlay, self._theme.panel, self._theme.faint)
+        self._overlay_anchor = beside
+        self._set_overlay_box(Box(left, top, left + width, top + height))
+
+    def _set_overlay_box(self, box: Box) -> None:
+        self.overlay = box
+        self._surface.place_panel(OVERLAY_PANEL, box, self._theme.panel, self._theme.faint)
+
+    def open_events_card(self, context: RenderContextFactory) -> None:
+        """Cover the summary with the list of all events. A long list extends downwards, and only then upwards."""
+        self.close_overlay()
+        panel = self.boxes["tabs"]
+        bottom = max(box.y1 for box in self.boxes.values())
+        min_top = min(panel.y0, self.boxes["cluster"].y0)
+        max_height = min(bottom - min_top, self._surface.size[1] - layout.WINDOW_MARGIN)
+        card = self.events_card = events_card.fit_card(context(panel), max_height)
+        # If possible, the card ends where a panel of its column ends, so that it cuts through no text.
+        heights = [box.y1 - panel.y0 for box in self.boxes.values() if (box.x0, box.x1) == (panel.x0, panel.x1)]
+        if self.boxes["cluster"].x1 > panel.x0:  # In the same column, extra height would hide the cluster.
+            heights = [panel.height]
+        height = min((each for each in heights if card.height <= each <= max_height), default=card.height)
+        top = min(panel.y0, bottom - height)
+        box = Box(panel.x0, top, panel.x1, top + height)
+        self._set_overlay_box(box)
+        self._paint_panel(OVERLAY_PANEL, events_card.draw(context(box), card))
 
     def open_explanation_popup(
         self, card: ExplanationCard, name: str, target: ClickTarget | None, context: RenderContextFactory
@@ -212,7 +236,7 @@ class WindowPanels:
         if self.overlay is not None:
             self._remove_panel(OVERLAY_PANEL)
             self.request_redraw("cluster", "logs")
-            self.overlay = self.card = None
+            self.overlay = self.card = self.events_card = None
 
 
 def _must_stay_visible_beside_popup(element: ClickTarget, subject: ClickTarget | None) -> bool:

@@ -18,6 +18,7 @@ from glassraft.site.app.router import Router
 from glassraft.site.app.surface import BrowserSurface
 
 _NO_TABS: Final[Message] = {"tabs": [], "selected": "", "lines": []}
+_NO_EVENTS_BUTTON: Final[Message] = {"is_shown": False, "is_open": False}
 
 
 class HtmlParts:
@@ -31,6 +32,7 @@ class HtmlParts:
         self._send_picture_text = ChangeSender(bridge, "picture_text", lines=[])
         self._send_picture_notice = ChangeSender(bridge, "picture_notice", text="")
         self._send_tab_text = ChangeSender(bridge, "tab_text", **_NO_TABS)
+        self._send_events_button = ChangeSender(bridge, "events_button", **_NO_EVENTS_BUTTON)
         self._send_landing = ChangeSender(bridge, "landing", is_paused=False)
         for kind in ("lesson_action", "contents_action", "contents_search", "select_tab"):
             bridge.on(kind, self._forward)
@@ -61,6 +63,7 @@ class HtmlParts:
             self._send_contents(page=None)
             self._send_lesson(content=None)
             self._send_tab_text(**_NO_TABS)
+            self._send_events_button(**_NO_EVENTS_BUTTON)
             if window is None:
                 self._send_picture_text(lines=[])
                 self._send_picture_notice(text="")
@@ -78,6 +81,7 @@ class HtmlParts:
         )
         self._send_picture_notice(text=picture_text.describe_latest_change(window))
         self._send_tab_text(**(picture_text.describe_selected_tab(window) or _NO_TABS))
+        self._send_events_button(**(picture_text.describe_events_button(window) or _NO_EVENTS_BUTTON))
 
     def _send_landing_page(self, window: object) -> None:
         from glassraft.site.app.landing_window import LandingWindow  # A link to a lesson opens faster without it.

@@ -148,7 +148,8 @@ class LandingWindow(ClusterWindowBase):
 
     def _make_render_context(self, box: Box) -> RenderContext:
         context = super()._make_render_context(box)
-        return replace(context, features=replace(context.features, has_lessons=False, has_menus=False))
+        features = replace(context.features, has_lessons=False, has_menus=False, can_show_all_events=False)
+        return replace(context, features=features)
 
     # Reduced motion
 

@@ -5,6 +5,7 @@ from itertools import groupby
 
 from glassraft.gui.drawing.shapes import Text
 from glassraft.gui.pages.broken_rule_comparison import BrokenRuleComparisonPage
+from glassraft.gui.scene.overlays.events_card import EventsCard
 from glassraft.gui.scene.side_tabs.tabs import TAB_BAR_BOTTOM_Y
 from glassraft.gui.state.configurations import find_voters_to_show
 from glassraft.gui.state.summary import describe_cluster
@@ -44,16 +45,33 @@ def find_picture_language(window: object) -> str:
 
 
 def describe_latest_change(window: object) -> str:
-    """Return what to announce: an open explanation, a notice, or else the latest event unless a lesson explains it."""
+    """Return what to announce: an open card, a notice, or else the latest event unless a lesson explains it."""
     if not isinstance(window, MainWindow):
         return ""
     if (card := window.panels.card) is not None:
         return f"{card.answer.question} {card.answer.conclusion}"
+    if window.panels.events_card is not None:
+        return _describe_events_card(window.panels.events_card)
     is_explained = isinstance(window, LessonWindowBase) and not window.guide.is_learner_experimenting
     if window.view.notice or is_explained or window.playback.is_playing:
         return window.view.notice
     events = window.playback.event_descriptions()
     return events[-1].text if events else ""
+
+
+def _describe_events_card(card: EventsCard) -> str:
+    events = [("Action: " if event.is_action else "") + " ".join(event.lines) for event in card.events]
+    return " ".join(filter(None, (f"{card.title}.", card.note, *events, "Escape closes this list.")))
+
+
+def describe_events_button(window: object) -> Message | None:
+    """Return the state of the HTML counterpart of the drawn link to all events, or None if it is hidden.
+
+    It is there even if the short list is complete, because that list is only drawn.
+    """
+    if not isinstance(window, MainWindow) or isinstance(window, LessonWindowBase) or window.view.shows_details:
+        return None
+    return {"is_shown": True, "is_open": window.panels.events_card is not None}
 
 
 def describe_selected_tab(window: object) -> Message | None:

@@ -45,6 +45,13 @@ on("picture_text", ({ lines, language = "en" }) => {
 });
 on("picture_notice", ({ text }) => setText(document.getElementById("picture-notice"), text));
 
+const eventsButton = document.getElementById("all-events");
+eventsButton.onclick = () => send({ kind: "key", key: "b" });
+on("events_button", ({ is_shown, is_open }) => {
+  eventsButton.hidden = !is_shown;
+  eventsButton.setAttribute("aria-expanded", is_open);
+});
+
 const tabChoice = document.getElementById("tab-choice");
 let shownTabs;
 tabChoice.onchange = () => send({ kind: "select_tab", name: tabChoice.value });

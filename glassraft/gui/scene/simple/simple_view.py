@@ -18,6 +18,7 @@ from glassraft.gui.scene.client_requests import is_about_jobs
 from glassraft.gui.scene.glyphs import CHECK_MARK_VERTICES, CROSS_VERTICES, scale_polygon
 from glassraft.gui.scene.log_grid.log_labels import UNKNOWN_OPERATION, find_scripted_names, label_entry
 from glassraft.gui.scene.render_context import RenderContext
+from glassraft.gui.scene.simple import events_link
 from glassraft.gui.scene.simple.hints import Hint, choose_hint
 from glassraft.gui.state.event_ranking import shorten
 from glassraft.gui.state.job_summary import JobProgress
@@ -102,10 +103,14 @@ class WrappedPanel(NamedTuple):
         return self.top_row + EXPLANATION_ROW + max(len(self.explanation), RESERVED_EXPLANATION_LINES) + GAP_ROWS
 
     @property
+    def listed_row_count(self) -> int:
+        return sum(map(len, [lines for _, lines in self.steps] or self.events))
+
+    @property
     def height(self) -> float:
         rows = self.top_row + EXPLANATION_ROW + len(self.explanation)
-        if listed := [lines for _, lines in self.steps] or self.events:
-            rows = self.first_step_row + sum(map(len, listed)) + GAP_ROWS
+        if listed := self.listed_row_count:
+            rows = self.first_step_row + listed + GAP_ROWS
         if not self.is_hint_first:
             rows += len(self.hint)
         return rows * self.style.line_height
@@ -225,7 +230,24 @@ def draw(context: RenderContext) -> DisplayList:
     if is_inverted:
         size = context.width, context.height
         shapes.append(Rect("alarm", 0, 0, *size, theme.button, radius=5, background=theme.window, layer=ZOrder.MASKS))
-    return DisplayList(tuple(shapes))
+    if not context.features.can_show_all_events or len(panel.events) >= len(context.all_notable_events):
+        return DisplayList(tuple(shapes))
+    link = _draw_link(context, panel, [each for each in shapes if isinstance(each, Text)], ink)
+    return DisplayList((*shapes, *link.shapes), link.clickable_areas)
+
+
+def _draw_link(context: RenderContext, panel: WrappedPanel, texts: Sequence[Text], ink: str) -> DisplayList:
+    """Draw the link to all events as close to the end of the list as possible."""
+    line_height = panel.style.line_height
+    below = (panel.first_step_row + panel.listed_row_count) * line_height
+    end = below - 0.6 * line_height  # The list's last row is the first choice, and the row below it the second.
+    rows = sorted({below, *(text.y for text in texts)}, key=lambda y: abs(y - end))
+    return events_link.draw(context, texts, rows, right=context.width - PADDING, font=panel.style.font, ink=ink)
+
+
+def choose_text_style(context: RenderContext) -> TextStyle:
+    """Return the style in which the panel draws the displayed moment."""
+    return _fit_panel(context, choose_statements(context)).style
 
 
 def _fit_panel(context: RenderContext, statements: PanelStatements) -> WrappedPanel:
