@@ -1,8 +1,11 @@
 """The list of past events names every node that caused an effect, and no other."""
 
+from dataclasses import replace
+
 import pytest
 
 from glassraft.events import ReplayedNode, decode_event
+from glassraft.gui.scene.simple import simple_view
 from glassraft.gui.state.event_ranking import shorten
 from glassraft.gui.state.past_statements import PastDenial, PastStepDown
 from glassraft.gui.state.received_messages import ReceivedMessages
@@ -24,6 +27,14 @@ def test_lost_majority_names_or_counts_the_voters_that_did_not_reply():
     event = find_step_down(f"{CHECK_QUORUM}; crash n2 n3 n5; run 3")
     assert event.text == "n1 stepped down: no reply from n2, n3 and n5, so no majority."
     assert event.short_text == "n1 stepped down: no reply from 3 nodes, so no majority."
+
+
+@pytest.mark.parametrize(("width", "voters"), [(800, "n2, n3, n4 and n5"), (640, "4 nodes")])
+def test_silent_voters_are_counted_if_their_names_would_wrap(width, voters):
+    context = show(f"{CHECK_QUORUM}; crash n2 n3 n4 n5; run 3")
+    drawn = simple_view.draw(replace(context, width=width, height=400, measure=lambda text, font: 10 * len(text)))
+    texts = [getattr(shape, "text", "") for shape in drawn.shapes]
+    assert f"n1 stepped down: no reply from {voters}, so no majority." in texts
 
 
 @pytest.mark.parametrize(

@@ -274,10 +274,19 @@ def _wrap_panel(context: RenderContext, statements: PanelStatements, style: Text
         return [] if statement is None else wrap_text(statement.text, font, width, context.measure)
 
     steps = [(step.mark, wrap(step, style.font, STEP_INDENT)) for step in statements.steps]
-    events = [wrap(event, style.font, STEP_INDENT) for event in statements.events]
+    events = [_wrap_event(context, event, style.font) for event in statements.events]
     explanation = wrap(statements.explanation, style.font)
     hint = wrap(statements.hint, style.strong_font)
     return WrappedPanel(style, explanation, steps, events, hint, is_hint_first=context.width < NARROW_PANEL_WIDTH)
+
+
+def _wrap_event(context: RenderContext, event: PastEvent, font: str) -> list[str]:
+    """Wrap an event's text, or its short text if that saves a row."""
+    width = context.width - 2 * PADDING - STEP_INDENT
+    lines = wrap_text(event.text, font, width, context.measure)
+    if len(lines) == 1:
+        return lines
+    return min(lines, wrap_text(event.short_text, font, width, context.measure), key=len)
 
 
 def _draw_steps(context: RenderContext, panel: WrappedPanel, is_inverted: bool) -> Iterator[Shape]:
