@@ -53,3 +53,12 @@ def test_divergence_within_the_initial_entries_is_reported():
     with begin("short", "pi") as scenario:
         scenario.world.queue_checks.digests[2] += "different"
         assert "after entry 2, the state digest of n4 differs" in add_node(scenario)[0]
+
+
+def test_jobs_are_created_although_a_configuration_leaves_them_no_entry(monkeypatch):
+    monkeypatch.setitem(LEADER_AND_FOLLOWER_LOGS, "full", ("log=2*2 commit=2 configured=2",) * 2)
+    with begin("full", "pi running=nap") as scenario:
+        scenario.run("run 1")
+        assert not any("BROKEN" in line for line in scenario.lines)
+        for node in scenario.nodes(["n1", "n2", "n3"]):
+            assert sum(node.machine.job_counts_by_state().values()) == 2

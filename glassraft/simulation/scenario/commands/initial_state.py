@@ -328,6 +328,8 @@ class _InitialStateInstaller:
     def _apply_committed_entry(self, queue: InMemoryQueueDisk, index: int) -> None:
         """Apply an entry, and record the digest and response that a node must reproduce if it applies it later."""
         entry = self._make_placeholder_entry(index, self._term_of_committed_entry(index))
+        if index in self._job_commands:  # The log may hold a configuration here, if no other entry was free.
+            entry = Entry(index, entry.term, "command", self._job_commands[index])
         [outcome] = queue.apply_entries([entry])
         checks = self._world.queue_checks
         checks.digests[index] = queue.machine.state_digest
@@ -349,14 +351,17 @@ class _InitialStateInstaller:
 
     def _place_job_commands(self, texts: Sequence[str]) -> Mapping[int, str]:
         """Assign commands to the last entries that every node has committed, except those that hold a configuration."""
+        committed = range(self._commit_indexes[0], 0, -1)
+        if len(committed) < len(texts):
+            raise ScenarioError("`holds` needs committed entries to create its jobs: increase commit= on every node")
         free_indexes = (
             index
-            for index in range(self._commit_indexes[0], 0, -1)
+            for index in committed
             if (index, self._term_of_committed_entry(index)) not in self._configurations
         )
         indexes = sorted(islice(free_indexes, len(texts)))
-        if len(indexes) < len(texts):
-            raise ScenarioError("`holds` needs committed entries to create its jobs: increase commit= on every node")
+        if len(indexes) < len(texts):  # The queue still gets the jobs, but a new node cannot build it from the log.
+            indexes = sorted(committed[: len(texts)])
         return dict(zip(indexes, texts, strict=True))
 
     def _term_of_committed_entry(self, index: int) -> int:
