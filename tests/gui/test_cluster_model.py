@@ -123,6 +123,20 @@ def test_event_written_before_pause_does_not_end_pause() -> None:
     assert [span.paused for span in model.timelines[1].spans] == [False, True, False]
 
 
+def test_event_between_an_unanswered_poll_and_the_pause_does_not_backdate_its_end() -> None:
+    script = EventScript()
+    script.start(1)
+    model = build_model(script, NodeConnectionStatus(1, "silent", script.start_time + 1, "timed out"))
+    events = []
+    for elapsed_s in (1.05, 20):
+        script.elapsed_s = elapsed_s
+        events.append(script.write(1, "timer", kind="election", duration=1.0))
+    model.enqueue_event_source_items([make_batch(1, events, script.start_time + 20, False)])
+    model.advance_to_wall_time(script.start_time + 21)
+    [resumed] = [sentence for sentence in model.sentences if sentence.text == "responds again"]
+    assert round(resumed.ts - script.start_time) == 20
+
+
 def test_first_event_after_pause_ends_pause() -> None:
     script = EventScript()
     script.start(1)

@@ -62,6 +62,9 @@ DISPLAY_DELAY_S = 0.22
 INITIAL_EVENT_BUFFERING_S = 0.4
 """Seconds to collect events from all nodes at startup before applying any, so that they are applied in order."""
 
+PAUSE_START_UNCERTAINTY_S = 0.3
+"""Seconds for which a node may still log events after the unanswered poll to which its pause is dated."""
+
 MAX_EVENT_DESCRIPTIONS = 2000
 MAX_EVENT_BACKLOG_TO_ANIMATE = 4000
 """Maximum number of a node's events that may await display. With more, its messages are not animated."""
@@ -792,7 +795,8 @@ def _shows_node_running_again(event: EventRecord, at: float, status: NodeConnect
     """Return whether an event proves that a killed or paused node runs. Polling would detect that only later."""
     if status.state == "refusing":
         return isinstance(event, records.Start | records.Damage) and at >= status.since
-    if status.state != "silent" or at <= status.since:
+    uncertainty_s = PAUSE_START_UNCERTAINTY_S if status.error else 0.0  # Only a poll reports an error.
+    if status.state != "silent" or at <= status.since + uncertainty_s:
         return False
     # A script writes comments and cut links to the file of a paused node too.
     return not isinstance(event, records.State | records.Remark | records.Links)

@@ -1,4 +1,4 @@
-"""The popup that lists the notable events in order, with each action in bold and its effects indented below it."""
+"""The popup that lists the notable events in order, with each action in bold and the events after it indented."""
 
 from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
