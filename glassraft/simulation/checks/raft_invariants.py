@@ -101,6 +101,8 @@ class RaftChecks:
         self._needs_configuration_check: set[int] = set()
         """Nodes whose log has just changed, and whose cluster membership must therefore be checked again."""
         self._observed_states: dict[int, ObservedRaftState] = {}
+        self._observed_leaders: dict[int, int] = {}
+        """The first node that was seen as the leader of each term, whether or not it was elected in that term."""
 
     # Terms and votes must be on disk before they are sent, and must survive crashes (§5.1, §5.2)
 
@@ -270,6 +272,7 @@ class RaftChecks:
         first = self.leaders.setdefault(term, leader)
         if first != leader:
             raise PropertyViolation("Election Safety", f"n{first[0]} and n{node.id} are elected in term {term}")
+        self._observed_leaders.setdefault(term, node.id)
         self._check_vote_majority(node, term)
         log = node.server.log
         runs = self.logs_at_election[term] = list(log.index_ranges_by_term)
@@ -395,7 +398,7 @@ class RaftChecks:
             )
 
     def on_raft_loop_finished(self, node: "Node") -> None:
-        """Check that the term and commitIndex never decrease and that a leader only appends (§5.1, §5.3)."""
+        """Check a node's configuration, term and role after a step, and what the step has changed."""
         server = node.server
         if node.id in self._needs_configuration_check and not node.files.may_be_damaged:
             self._needs_configuration_check.discard(node.id)
@@ -408,8 +411,19 @@ class RaftChecks:
             raise PropertyViolation(
                 "Every term has a candidate", f"n{node.id} is in term {current.term}, in which no node was a candidate"
             )
-        if previous is None or previous.incarnation != current.incarnation:
-            return
+        if previous is not None and previous.incarnation == current.incarnation:
+            self._check_state_change(node, previous, current)
+        if current.role == "leader":
+            self._check_only_leader(node, current.term)
+
+    def _check_only_leader(self, node: "Node", term: int) -> None:
+        """Check Election Safety (§5.2). A faulty leader can enter a term without an election."""
+        first = self._observed_leaders.setdefault(term, node.id)
+        if first != node.id:
+            raise PropertyViolation("Election Safety", f"n{first} and n{node.id} are both leaders of term {term}")
+
+    def _check_state_change(self, node: "Node", previous: ObservedRaftState, current: ObservedRaftState) -> None:
+        """Check that the term and commitIndex never decrease and that a leader only appends (§5.1, §5.3)."""
         if current.term < previous.term:
             raise PropertyViolation("Terms", f"n{node.id} moves back from term {previous.term} to {current.term}")
         if current.commit_index < previous.commit_index:
@@ -420,7 +434,7 @@ class RaftChecks:
         if (
             current.role == previous.role == "leader"
             and current.term == previous.term
-            and not server.log.has_matching_entry(previous.last)
+            and not node.server.log.has_matching_entry(previous.last)
         ):
             raise PropertyViolation(
                 "Leader Append-Only", f"n{node.id} no longer has entry {format_log_position(previous.last)}"
