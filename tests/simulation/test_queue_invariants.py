@@ -13,7 +13,7 @@ import pytest
 
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.commands import commands
-from glassraft.jobqueue.machine.jobs import bulk_operations
+from glassraft.jobqueue.machine.jobs import attempts, bulk_operations
 from glassraft.jobqueue.machine.state_machine import EntryApplyResult
 from glassraft.simulation.actors.retrying_client_call import CallOutcome
 from glassraft.simulation.checks.client_history import JOB_HISTORY_LIMIT_DOTTED_NAME, ClientHistory
@@ -399,3 +399,40 @@ def test_take_with_small_scan_limit_may_get_later_job_of_same_task() -> None:
         assert queue.execute_items(
             "Take", commands.add_chosen_jobs_to_claim_command(take, [ids.parse_job_id(later)])
         ) == [[later, 5]]
+
+
+@pytest.mark.parametrize("stored", ["null", '"other"'], ids=["lost", "changed"])
+def test_result_that_is_not_stored_as_reported_is_detected(monkeypatch: pytest.MonkeyPatch, stored: str) -> None:
+    mark_succeeded = attempts._mark_succeeded
+    monkeypatch.setattr(attempts, "_mark_succeeded", lambda store, jobs, _: mark_succeeded(store, jobs, [stored]))
+    queue = CheckedQueue()
+    queue.submit()
+    queue.complete(*queue.take_one(), 42)
+    with pytest.raises(PropertyViolation, match=f"Results are stored: n1 returns {stored} .* reported 42"):
+        queue.checks.check_final_state(queue.node())
+
+
+@pytest.mark.parametrize("result", [None, {"total": 42}])
+def test_result_of_repeated_completion_is_not_expected(result: Any) -> None:
+    queue = CheckedQueue()
+    queue.submit()
+    job, token = queue.take_one()
+    queue.complete(job, token, result)
+    queue.complete(job, token, "repeated")
+    queue.checks.check_final_state(queue.node())
+
+
+@pytest.mark.parametrize("is_override", [False, True])
+@pytest.mark.parametrize("rates", [(1, 3), (3, 2)])
+def test_model_refills_bucket_when_partition_rate_changes(rates: tuple[int, int], is_override: bool) -> None:
+    queue = CheckedQueue()
+    for _ in range(6):
+        queue.submit(partition="ada")
+    for starts in rates:
+        if is_override:
+            queue.set_queue(partitions={"ada": {"rate": [starts, 60_000]}})
+        else:
+            queue.set_queue(partition_rate=[starts, 60_000])
+        for _ in range(starts):
+            assert queue.take(1)
+        assert not queue.take(1)

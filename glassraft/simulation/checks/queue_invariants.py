@@ -9,6 +9,7 @@ These invariants are also checked:
 
 - At the end, every node holds each submitted job exactly once, apart from purged and pruned jobs.
 - A job whose completion was acknowledged stays succeeded.
+- At the end, every node returns the reported result of each succeeded job that it holds.
 - A lease keeps its remaining time across a power failure of all nodes.
 - A worker gets only the jobs that the rules for unknown tasks allow. In a recovery phase, it gets a runnable job within
   1.5 s.
@@ -21,6 +22,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from glassraft.jobqueue import ids, states
 from glassraft.jobqueue.machine.state_machine import EntryApplyResult
+from glassraft.jobqueue.payload_checksums import read_result
 from glassraft.jobqueue.states import RUNNING
 from glassraft.raft.messages import Entry
 from glassraft.simulation.checks.attempt_invariants import AttemptChecks
@@ -189,7 +191,7 @@ class QueueChecks:
         return all(schedule.due_ms > now_ms for schedule in self.schedules.values())
 
     def check_final_state(self, node: "Node") -> None:
-        """Check that a node's tables contain exactly the model's jobs, and that all are finished."""
+        """Check that a node's tables contain exactly the model's jobs and results, and that all jobs are finished."""
         rows = node.queue.connection.execute(
             "SELECT id, state, queue, args FROM jobs JOIN arguments ON job = id ORDER BY id"
         ).fetchall()
@@ -214,6 +216,18 @@ class QueueChecks:
             raise PropertyViolation(
                 "Job counts are correct", f"n{node.id} counts {counts}, but stores {len(rows)} jobs"
             )
+        self._check_results(node)
+
+    def _check_results(self, node: "Node") -> None:
+        for job in self.model.jobs.values():
+            if job.state != states.SUCCEEDED:
+                continue
+            stored = read_result(node.queue.connection.execute, job.number)
+            if stored != job.result:
+                raise PropertyViolation(
+                    "Results are stored",
+                    f"n{node.id} returns {stored} for job {job.id_text}, but its worker reported {job.result}",
+                )
 
 
 class ScheduleChecks:

@@ -60,6 +60,8 @@ class Job:
     history: list[tuple[str, int, str]] = field(default_factory=list)
     """The job's recent transitions, each as (event, fencing token, new state)."""
     claimed_ms: int = 0
+    result: str | None = None
+    """The JSON of the result with which the job has succeeded."""
 
     def __str__(self) -> str:
         under = f" under token {self.token}" if self.state == RUNNING else ""

@@ -262,14 +262,15 @@ class QueueLimits:
                 bucket.tokens, bucket.at_ms = bucket.level_at(now_ms) - BUCKET_UNITS_PER_TOKEN * count, now_ms
         for position, job in enumerate(jobs):
             key = (job.queue, job.partition)
-            self.last_served[key] = (index, position)
-            self.unordered_tenants.discard(key)
-            self.refunded_tenants.pop(key, None)
+            # The bucket comes first, because the tenant's previous turn shows whether a new rate has refilled it.
             partition_bucket = (
                 self.tenant_token_bucket(key, now_ms) if self.has_tenant_fairness_or_limits(job.queue) else None
             )
             if partition_bucket is not None:
                 self.tenant_buckets[key] = (partition_bucket.level_at(now_ms) - BUCKET_UNITS_PER_TOKEN, now_ms)
+            self.last_served[key] = (index, position)
+            self.unordered_tenants.discard(key)
+            self.refunded_tenants.pop(key, None)
 
     def refund_job_starts(self, jobs: Sequence[Job], now_ms: int) -> None:
         """Return the tokens of claimed jobs to the rate limits of their queues and tenants, one claim at a time."""

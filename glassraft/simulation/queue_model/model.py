@@ -21,7 +21,7 @@ from glassraft.jobqueue.machine import schedules, sessions
 from glassraft.jobqueue.machine.jobs import bulk_operations
 from glassraft.jobqueue.machine.state_machine import EntryApplyResult
 from glassraft.jobqueue.machine.state_machine_versions import LATEST_STATE_MACHINE_VERSION
-from glassraft.jobqueue.states import CANCELLED, DEAD, READY, RUNNING, STATES
+from glassraft.jobqueue.states import CANCELLED, DEAD, READY, RUNNING, STATES, SUCCEEDED
 from glassraft.jobqueue.validators import HOUR_MS
 from glassraft.simulation.queue_model.job import Job
 from glassraft.simulation.queue_model.submit import ExpectedResponse, JobBatch
@@ -197,8 +197,11 @@ class QueueModel(JobTimerAndCleanupModel):
         position = 0
         responses = []
         for each in Completion.all_from_command(arguments):
-            is_valid = self.is_fencing_token_valid(self.jobs.get(ids.parse_job_id(each.job)), each.token)
+            job = self.jobs.get(ids.parse_job_id(each.job))
+            is_valid = self.is_fencing_token_valid(job, each.token)
             responses.append(_job_result_to_response(self.complete_job(each.job, each.token, each.submit, position)))
+            if job is not None and is_valid and job.state == SUCCEEDED:
+                job.result = each.result
             position += len(each.submit) if is_valid else 0
         return {"jobs": responses}
 
