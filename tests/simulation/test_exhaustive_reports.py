@@ -1,5 +1,7 @@
 """Tests of the model checker's output about a counterexample and its recording."""
 
+import re
+
 from glassraft.raft import replication
 from glassraft.raft.core import CoreServer
 from glassraft.simulation.__main__ import main
@@ -24,3 +26,11 @@ def test_no_recording_is_announced_or_left_if_no_server_starts(monkeypatch, caps
 
     assert "Nothing was recorded" in capsys.readouterr().out
     assert not list(tmp_path.iterdir())
+
+
+def test_recording_ends_with_the_details_of_the_violation(tmp_path):
+    options = "--exhaustive --broken vote-forgotten-at-a-crash --terms 1 --entries 0"
+
+    assert main([*options.split(), "--record", str(tmp_path)]) == 1
+
+    assert re.search(r"BROKEN Votes are durable: n\d restarts with", (tmp_path / "node-1.jsonl").read_text("utf-8"))

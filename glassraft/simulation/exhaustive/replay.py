@@ -3,21 +3,24 @@
 The servers run without their assertions, so that a replay shows the consequence of a bug instead of a stopped node.
 """
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from contextlib import closing, suppress
 from pathlib import Path
 
 from glassraft.raft.messages import Message
+from glassraft.simulation.checks.raft_invariants import PropertyViolation
 from glassraft.simulation.exhaustive.successors_per_rpc_round import RpcRoundTripStep
 from glassraft.simulation.scenario import Scenario, ScenarioError
-from glassraft.simulation.scenario.broken_rule_comparison import VIOLATION_PREFIX
 from glassraft.simulation.scenario.network import InFlightMessage
 
 
-def replay_script(script: str, record_dir: Path | None = None, last_remark: str = "") -> bool:
-    """Run a script, and return whether it violates a property or makes a running node raise an exception."""
+def replay_script(script: str, record_dir: Path | None = None, violation: str = "") -> bool:
+    """Run a script, and return whether it violates a property or makes a running node raise an exception.
+
+    A recording ends with a remark about `violation`, which is what the search has found.
+    """
     has_started = False
-    with closing(_create_scenario(record_dir)) as scenario:
+    with closing(_ReplayScenario(record_dir)) as scenario:
         try:
             for line in script.splitlines():
                 scenario.run(line)
@@ -27,21 +30,37 @@ def replay_script(script: str, record_dir: Path | None = None, last_remark: str 
         except Exception:  # Edited source can raise anything.
             return has_started
         finally:
-            scenario.run(f"# {last_remark}")
-        return any(line.startswith(VIOLATION_PREFIX) for line in scenario.lines)
+            scenario.run(f"# {_describe_violation(violation, scenario.violations)}")
+        return bool(scenario.violations)
 
 
-def _create_scenario(record_dir: Path | None = None) -> Scenario:
-    scenario = Scenario(record_dir)
-    scenario.disables_assertions = True
-    return scenario
+def _describe_violation(found: str, replayed: Sequence[PropertyViolation]) -> str:
+    """Describe what the search has found. Only the replay's checks name the nodes and entries of a property."""
+    for violation in replayed:
+        if violation.property == found:
+            return f"BROKEN {violation}."
+    if replayed:
+        return f"BROKEN {found}. The replay reports {replayed[0]}."
+    return f"BROKEN {found}."
+
+
+class _ReplayScenario(Scenario):
+    """A scenario that runs without the servers' assertions and collects its violations."""
+
+    def __init__(self, record_dir: Path | None = None) -> None:
+        super().__init__(record_dir)
+        self.disables_assertions = True
+        self.violations: list[PropertyViolation] = []
+
+    def broke(self, broken: PropertyViolation) -> None:
+        self.violations.append(broken)
 
 
 class ScriptWriter:
     """Translates moves into scenario commands. It runs each command, to know which messages the next can select."""
 
     def __init__(self) -> None:
-        self._scenario = _create_scenario()
+        self._scenario = _ReplayScenario()
         self._lines: list[str] = []
         self._delayed: dict[Message, InFlightMessage] = {}
         """For each message that the model has delayed, its counterpart in the simulator."""
