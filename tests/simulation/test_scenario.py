@@ -141,6 +141,17 @@ def test_invalid_line_raises_error_with_explanation(line: str, complaint: str) -
         last_output("cluster 3 leader=n1", line)
 
 
+def test_again_is_rejected_for_worker_that_has_only_claimed() -> None:
+    with pytest.raises(ScenarioError, match="w1 has no submission to resend"):
+        last_output("cluster 1 leader=n1", "take w1 n1", "again w1 n1")
+
+
+@pytest.mark.parametrize("line", ["cluster 1001", "cluster 3 spare=998"])
+def test_huge_cluster_is_rejected(line: str) -> None:
+    with pytest.raises(ScenarioError, match="at most 1,000 nodes, including spare ones, not 1,001"):
+        last_output(line)
+
+
 def test_command_between_given_and_begin_is_rejected() -> None:
     with pytest.raises(ScenarioError, match=r"'timeout n1': .* put `begin` before this line"):
         last_output("cluster 1", "given n1 leader term=1", "timeout n1")

@@ -41,6 +41,8 @@ JOB_OPTION_NAMES: Final = ("attempts", "after", "within", "key", "on_conflict", 
 
 MAX_LISTED_JOBS: Final = 1_000
 
+_NO_REQUEST: Final = ("", "", "")
+
 NO_RETRY_BACKOFF: Final = {"base_ms": 0, "factor": 1_000, "cap_ms": 0}
 """Backoff policy under which a failed job is ready again immediately."""
 
@@ -51,7 +53,7 @@ class ScriptedClient:
 
     name: str
     sequence_number: int = 0
-    last_request: tuple[str, str, str] = ("", "", "")
+    last_request: tuple[str, str, str] = _NO_REQUEST
     """Operation, encoded arguments and transcript label of the client's latest submission."""
     claimed_job: tuple[str, int] | None = None
     """ID and fencing token of the job that the worker claimed last."""
@@ -155,7 +157,7 @@ def _prepare_submission(scenario: "Scenario", name: str, args: list[str]) -> Scr
 def resend_submission(scenario: "Scenario", args: list[str]) -> None:
     check_arg_count(args, 2, 2)
     client = scenario.person(args[0])
-    if not client.sequence_number:
+    if client.last_request == _NO_REQUEST:
         raise ScenarioError(f"{client.name} has no submission to resend: use `submit` first")
     _send_most_recent_request(scenario, client, args[1])
 

@@ -30,6 +30,9 @@ from glassraft.simulation.world.swappable_node_classes import UNMUTATED_NODE_COM
 if TYPE_CHECKING:
     from glassraft.simulation.scenario.interpreter import Scenario
 
+MAX_NODES: Final = 1_000
+"""A limit that keeps a mistyped size from exhausting the memory, because each node has its own database."""
+
 BASIC_RAFT_SETTINGS: Final = Settings(pre_vote=False, check_quorum=False)
 """Raft settings for the basic algorithm of the paper: pre-vote and check-quorum are disabled."""
 
@@ -78,6 +81,11 @@ def create_cluster(scenario: "Scenario", args: list[str]) -> None:
     if scenario.broken_rule is not None:
         cluster_options["broken"] = scenario.broken_rule
     size = parse_positive_int(args[0], "the cluster size")
+    spares = parse_positive_int(cluster_options["spare"], "spare") if "spare" in cluster_options else 0
+    if size + spares > MAX_NODES:
+        raise ScenarioError(
+            f"a cluster can start with at most {MAX_NODES:,} nodes, including spare ones, not {size + spares:,}"
+        )
     scenario.take_up(
         partial(
             ScenarioWorld,
@@ -86,7 +94,7 @@ def create_cluster(scenario: "Scenario", args: list[str]) -> None:
             _build_node_components(cluster_options, scenario),
             scenario,
             member_ids=_parse_member_ids(cluster_options["names"], size) if "names" in cluster_options else (),
-            spares=parse_positive_int(cluster_options["spare"], "spare") if "spare" in cluster_options else 0,
+            spares=spares,
             seed=cluster_options.get("seed", 0),
             record_dir=scenario.record,
         ),
