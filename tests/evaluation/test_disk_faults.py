@@ -3,6 +3,7 @@
 from itertools import count, islice, product
 from pathlib import Path
 from random import Random
+from typing import NoReturn
 
 import pytest
 
@@ -13,7 +14,7 @@ from glassraft.evaluation.disk_faults.file_damage import NodeDirectory
 from glassraft.evaluation.disk_faults.real_cluster import open_real_cluster
 from glassraft.evaluation.disk_faults.trial import Outcome
 from glassraft.jobqueue import payload_checksums
-from glassraft.storage import page_checksums, raft_store
+from glassraft.storage import page_checksums, raft_store, repair
 from glassraft.storage.queue_store import QueueStore
 
 
@@ -67,6 +68,48 @@ def test_sweep_fails_without_the_queue_checksums(monkeypatch: pytest.MonkeyPatch
     monkeypatch.setattr(page_checksums, "_compare_pages", lambda *arguments: "")
     seeds = seeds_with(20, file=File.QUEUE, damage=Damage.BIT_FLIP, moment=Moment.AFTER_STOP)
     assert any("with changed" in run_trial(seed).detail for seed in seeds)
+
+
+@pytest.mark.parametrize(
+    ("file", "moment", "message", "is_accepted"),
+    [
+        (File.QUEUE_SHM, Moment.WHILE_RUNNING, "locking protocol (SQLITE_PROTOCOL)", True),
+        (File.QUEUE_SHM, Moment.WHILE_RUNNING, "the disk keeps failing", False),
+        (File.QUEUE_SHM, Moment.AFTER_KILL, "locking protocol (SQLITE_PROTOCOL)", False),
+        (File.QUEUE, Moment.WHILE_RUNNING, "locking protocol (SQLITE_PROTOCOL)", False),
+    ],
+)
+def test_stop_is_accepted_only_with_the_documented_damage_and_message(
+    file: File, moment: Moment, message: str, is_accepted: bool
+) -> None:
+    [seed] = seeds_with(1, file=file, moment=moment)
+    assert draw_case(seed).is_documented_stop(message) is is_accepted
+
+
+def refuse_repair(*arguments: object) -> NoReturn:
+    raise repair.RepairRefused("the disk keeps failing")
+
+
+def test_sweep_fails_if_the_queue_file_is_never_repaired(
+    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    monkeypatch.setattr(repair, "_replace_queue_file", refuse_repair)
+    [seed] = seeds_with(1, file=File.QUEUE, damage=Damage.LOSS, moment=Moment.AFTER_STOP, peers=Peers.HEALTHY)
+    assert main(["disk-faults", "--faults", "1", "--seed", str(seed)]) == 1
+    assert "stopped instead of repairing itself" in capsys.readouterr().out
+
+
+@pytest.mark.thorough
+def test_damaged_node_must_not_stop_even_outside_the_guarantee(monkeypatch: pytest.MonkeyPatch) -> None:
+    def refuse_next_start(*arguments: object) -> str:
+        monkeypatch.setattr(repair, "open_and_repair", refuse_repair)
+        return "rolled back"
+
+    monkeypatch.setattr(NodeDirectory, "damage", refuse_next_start)
+    [seed] = seeds_with(1, is_outside_guarantee=True)
+    result = run_trial(seed)
+    assert result.outcome is Outcome.FAILED
+    assert "stopped instead of repairing itself" in result.detail
 
 
 @pytest.mark.thorough

@@ -84,6 +84,13 @@ class Case:
         """
         return self.file is File.DIRECTORY and self.peers in (Peers.LAGGING, Peers.ONLY_LAGGING)
 
+    def is_documented_stop(self, message: str) -> bool:
+        """Return whether docs/how-to/damaged-disk.md says that this fault stops the node with this message.
+
+        That page's other stops need a sole voter, an operator or several faults, which no case has.
+        """
+        return self.file is File.QUEUE_SHM and self.moment is Moment.WHILE_RUNNING and "SQLITE_PROTOCOL" in message
+
 
 def draw_case(seed: int) -> Case:
     random = Random(f"{seed} case")

@@ -3,7 +3,8 @@
 Each seed selects a fault (a bit flip, a zeroed page, a truncation, a lost file or a rollback), the file that it hits,
 the node's role, the moment, and the state of the other two nodes. The trials run in one process, on real files with
 simulated time, or with --real on clusters of node processes. The exit status is 1 if an acknowledged job was lost or
-changed, if a healthy node stopped, if a node crashed, or if the cluster did not recover.
+changed, if a node crashed, if it stopped without damage that is documented to stop it, or if the cluster did not
+recover.
 
 With --operator, each seed instead selects one combination of what operators do: lose any subset of a node's files, run
 maintenance on a database or write to it, on one node or on all. The trial follows the messages to restore service.
@@ -60,7 +61,7 @@ def format_summary(results: Sequence[TrialResult], replay_option: str) -> str:
         format_outcome_table(results),
         "",
         f"{Outcome.WAITED}: the repair waited for a node that was down, and ended once that node was back",
-        f"{Outcome.STOPPED}: the damaged node stopped and named the cause",
+        f"{Outcome.STOPPED}: the damaged node stopped, as the manual describes for this damage",
         f"{Outcome.OUTSIDE_GUARANTEE}: a rolled-back directory met a lagging node, which the guarantee excludes",
         f"repairs: {'; '.join(f'{count:,} {kind}' for kind, count in repairs.most_common()) or 'none'}",
         f"{sum(not result.damage for result in results):,} of the harmless faults changed no byte on disk",

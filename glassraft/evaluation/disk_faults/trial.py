@@ -26,13 +26,17 @@ RECOVERY_TIMEOUT_S: Final = 60.0
 REPAIR_STARTS: Final = ("replay", "snapshot", "compact", "waiting")
 
 
+class VictimStopped(TrialFailed):
+    """The damaged node stopped instead of repairing itself."""
+
+
 class Outcome(StrEnum):
     HARMLESS = "harmless"
     REPAIRED = "repaired"
     WAITED = "waiting"
     """The repair waited for a node that was down, and ended once that node was back."""
     STOPPED = "stopped"
-    """The damaged node stopped and named the cause. The other two have every job."""
+    """The damaged node stopped, as the manual describes for this damage. The other two have every job."""
     OUTSIDE_GUARANTEE = "exception"
     FAILED = "FAILED"
 
@@ -179,8 +183,11 @@ class Trial:
             self._recover()
             outcome, detail = self._classify(has_waited)
         except TrialFailed as failure:
-            is_excused = is_prepared and self._case.is_outside_guarantee and not isinstance(failure, NodeCrashed)
-            outcome, detail = Outcome.OUTSIDE_GUARANTEE if is_excused else Outcome.FAILED, self._explain(failure)
+            cause = self._find_cause(failure)
+            is_excusable = not isinstance(cause, NodeCrashed | VictimStopped)
+            is_excused = is_prepared and self._case.is_outside_guarantee and is_excusable
+            outcome = Outcome.OUTSIDE_GUARANTEE if is_excused else Outcome.FAILED
+            detail = str(cause)
         return TrialResult(self._case, outcome, self._damage, detail)
 
     def _build_history(self) -> DirectoryCopy:
@@ -246,7 +253,7 @@ class Trial:
         self._compare_jobs()
 
     def _classify(self, has_waited: bool) -> tuple[Outcome, str]:
-        self._check_healthy_nodes()
+        self._check_nodes()
         if cause := self._cluster.exit_cause(self._victim):
             return Outcome.STOPPED, cause
         repairs = [stage for stage in self._cluster.repairs(self._victim) if stage in REPAIR_STARTS]
@@ -259,27 +266,32 @@ class Trial:
 
     # Checks
 
-    def _check_healthy_nodes(self) -> None:
+    def _check_nodes(self) -> None:
+        """Check that any stop is documented, and that no healthy node was repaired."""
+        cause = self._cluster.exit_cause(self._victim)
+        if cause and not self._case.is_documented_stop(cause):
+            raise VictimStopped(f"n{self._victim} stopped instead of repairing itself: {cause}")
         for node in (self._second, self._third):
             if cause := self._cluster.exit_cause(node):
                 raise TrialFailed(f"the healthy node n{node} stopped: {cause}")
             if self._cluster.repairs(node):
                 raise TrialFailed(f"the healthy node n{node} was repaired")
 
-    def _explain(self, failure: TrialFailed) -> str:
-        """Return the failure's text, or that of an exit which explains it."""
+    def _find_cause(self, failure: TrialFailed) -> TrialFailed:
+        """Return the exit or repair that explains a failure, or else the failure itself."""
+        if isinstance(failure, NodeCrashed):
+            return failure
         try:
-            self._check_healthy_nodes()
-            self._cluster.exit_cause(self._victim)
+            self._check_nodes()
         except TrialFailed as cause:
-            return str(cause)
-        return str(failure)
+            return cause
+        return failure
 
     def _has_victim_stopped(self) -> bool:
         return bool(self._cluster.exit_cause(self._victim))
 
     def _running_nodes(self) -> list[int]:
-        self._check_healthy_nodes()
+        self._check_nodes()
         return [node for node in NODE_IDS if node not in self._down and not self._cluster.exit_cause(node)]
 
     def _has_converged(self) -> bool:
