@@ -15,6 +15,7 @@ from glassraft.simulation.single_run import draw_run_inputs, simulate
 from glassraft.simulation.world.swappable_node_classes import NodeComponents
 from tests.raft.cluster import agreed_leader_id, run_scenario
 from tests.raft.single_server import ServerHarness, append_entries, make_leader, request_vote, vote_reply
+from tests.support.sampling import mostly_thorough
 
 SETTINGS = replace(BASIC_RAFT_SETTINGS, heartbeat_s=0.1, election_shortest_s=0.6, election_longest_s=1.2)
 
@@ -117,8 +118,7 @@ def test_single_server_elects_itself_and_commits_alone() -> None:
     assert not output.messages
 
 
-@pytest.mark.sampled(2)
-@pytest.mark.parametrize("size", [1, 2, 3, 4, 5, 7])
+@pytest.mark.parametrize("size", mostly_thorough([1, 2, 3, 4, 5, 7], 1, 2, 3, 4, 5))
 def test_cluster_agrees_on_one_leader(size: int) -> None:
     assert agreed_leader_id(run_scenario(f"cluster {size}", "run 5"))
 

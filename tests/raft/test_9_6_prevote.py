@@ -15,6 +15,7 @@ from tests.raft.single_server import (
     request_vote,
     vote_reply,
 )
+from tests.support.sampling import mostly_thorough
 
 PRE_VOTE_ONLY = Settings(check_quorum=False)
 SCENARIO_OPTIONS = "pre_vote=on check_quorum=on"
@@ -139,8 +140,7 @@ def test_single_server_elects_itself() -> None:
     assert (node.server.role, node.server.current_term) == ("leader", 1)
 
 
-@pytest.mark.sampled(2)
-@pytest.mark.parametrize("size", [1, 2, 3, 4, 5, 7])
+@pytest.mark.parametrize("size", mostly_thorough([1, 2, 3, 4, 5, 7], 1, 2, 3, 4, 5))
 def test_cluster_agrees_on_one_leader(size: int) -> None:
     assert agreed_leader_id(run_scenario(f"cluster {size} {SCENARIO_OPTIONS}", "run 5"))
 

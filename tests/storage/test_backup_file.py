@@ -61,6 +61,17 @@ def test_backup_is_readable_from_windows_share(backup: Backup, monkeypatch: pyte
         assert backup_file.read_backup_metadata(connection, backup.path).index == 0
 
 
+def test_backup_is_synced_before_it_is_renamed_and_its_directory_afterwards(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    target = tmp_path.resolve() / "backup"
+    syncs: list[tuple[bytes | Path, bool]] = []
+    monkeypatch.setattr(backup_file, "sync_file", lambda path: syncs.append((path.read_bytes(), target.exists())))
+    monkeypatch.setattr(backup_file, "sync_directory", lambda path: syncs.append((path, target.exists())))
+    write_backup(target, make_queue_file(tmp_path / "queue.db"))
+    assert syncs == [(target.read_bytes(), False), (target.parent, True)]
+
+
 def interrupted_chunks(content: bytes) -> Iterator[bytes]:
     yield content
     raise KeyboardInterrupt

@@ -342,7 +342,6 @@ def test_queue_file_of_another_node_is_rejected(new_node: NodeDirectory, tmp_pat
         new_node.open()
 
 
-@pytest.mark.thorough
 def test_file_in_use_by_same_process_is_rejected(new_node: NodeDirectory) -> None:
     first = new_node.open()
     with pytest.raises(DiskFailed, match="is in use by another process: stop that node first"):
