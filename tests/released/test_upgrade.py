@@ -4,7 +4,7 @@ import json
 import subprocess
 import sys
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import closing, contextmanager
 from pathlib import Path
 from uuid import uuid4
@@ -103,6 +103,44 @@ def test_rolling_upgrade_loses_no_jobs_and_keeps_digests_equal(
         with JobQueue(config.path) as queue, running_worker(CURRENT_CHECKOUT, config):
             assert {each["state"] for each in queue.wait(jobs, 120).values()} == {"succeeded"}
             assert queue.stats()["states"]["succeeded"] == len(jobs)
+        cluster.assert_converged_without_incident()
+
+
+@pytest.mark.lengthy
+@pytest.mark.parametrize("commit", ["b0f36228"])
+def test_rollback_after_complete_upgrade_loses_no_jobs_and_keeps_digests_equal(
+    release: Path, tmp_path: Path, ports: PortAllocator
+) -> None:
+    """A complete upgrade can be undone only if the release supports the latest state machine version."""
+
+    def await_progress() -> None:
+        done = queue.stats()["states"]["succeeded"]
+        eventually(lambda: queue.stats()["states"]["succeeded"] > done + 20)
+
+    def restart_each_node(change_release: Callable[[int], None]) -> None:
+        leader = cluster.leader().id
+        for id in (*cluster.followers(leader), leader):
+            change_release(id)
+            cluster.restart(id)
+            run_admin_commands(queue, id)
+            await_progress()
+
+    config = write_config(tmp_path / "cluster", ports.take(3))
+    with closing(MixedCluster(config, release)) as cluster, JobQueue(config.path, timeout_s=60) as queue:
+        cluster.start()
+        with submit_continuously(config.path, submit) as jobs:
+            with running_worker(release, config):
+                await_progress()
+                restart_each_node(cluster.upgrade_at_next_start)
+            with running_worker(CURRENT_CHECKOUT, config):
+                eventually(lambda: queue.get_cluster()["machine_version"] == LATEST_STATE_MACHINE_VERSION)
+                await_progress()
+                restart_each_node(cluster.roll_back_at_next_start)
+        jobs.append(queue.submit("primes", 1, 10))
+        with running_worker(release, config):
+            outcomes = queue.wait(jobs, 120).values()
+        assert [(each["state"], each["result"]) for each in outcomes] == [("succeeded", 4)] * len(jobs)
+        assert queue.stats()["states"]["succeeded"] == len(jobs)
         cluster.assert_converged_without_incident()
 
 
