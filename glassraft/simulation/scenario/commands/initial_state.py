@@ -355,9 +355,7 @@ class _InitialStateInstaller:
         if len(committed) < len(texts):
             raise ScenarioError("`holds` needs committed entries to create its jobs: increase commit= on every node")
         free_indexes = (
-            index
-            for index in committed
-            if (index, self._term_of_committed_entry(index)) not in self._configurations
+            index for index in committed if (index, self._term_of_committed_entry(index)) not in self._configurations
         )
         indexes = sorted(islice(free_indexes, len(texts)))
         if len(indexes) < len(texts):  # The queue still gets the jobs, but a new node cannot build it from the log.
