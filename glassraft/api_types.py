@@ -53,7 +53,7 @@ class _JobBase(TypedDict):
     submitted_ms: int
     """Timestamp of the submission."""
     attempt: int
-    """Number of times that a worker has claimed the job."""
+    """Number of times that a worker has claimed the job, except claims that it returned unstarted."""
     failures: int
     """Number of failed attempts since the submission or the last manual retry."""
     max_attempts: int

@@ -290,10 +290,10 @@ class JobQueue(WaitMixin, BulkOperationsMixin, WorkerApiMixin):
         - `key`: A name that makes the job unique within its queue until it finishes.
         - `unique_for`: Duration for which the job keeps its `key` after finishing. Default: 0.
         - `on_conflict`: What happens if another job holds the `key`. `"return"` (the default) returns that job.
-          `"replace"` also replaces its arguments, priority, start time and deadline if no worker has ever claimed
-          it. `"refuse"` rejects the submission. `"debounce"` is like `"replace"`, but if the job has been claimed, it
-          submits a new job that runs afterwards, so the latest submission always runs last. `Job.how` reports the
-          outcome.
+          `"replace"` also replaces its arguments, priority, start time and deadline, unless a worker holds it or may
+          have started it. `"refuse"` rejects the submission. `"debounce"` is like `"replace"`, but if it cannot replace
+          the job, it submits a new job that runs afterwards, so the latest submission always runs last. `Job.how`
+          reports the outcome.
         - `max_wait`: For a debounced job, the longest duration for which further submissions can postpone it.
           Default: no limit.
         - `partition`: Name of the job's queue partition, such as a tenant, for limits and fairness (see `set_queue`).

@@ -8,7 +8,7 @@ import inspect
 import re
 import sys
 import textwrap
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from functools import cache
 from importlib import import_module
 from itertools import pairwise
@@ -51,6 +51,18 @@ DJANGO_FILE_BY_NAME = {
     "get_job": "clients.py",
     "dashboard.dashboard_urls": "dashboard.py",
 }
+
+SIMILAR_CLASS_BY_NAME = {
+    "AsyncJob": "Job",
+    "ClaimedJob": "JobDetails",
+    "JobSummary": "JobDetails",
+    "OnDeadJob": "ScheduleJob",
+    "ScheduleSummary": "ScheduleDetails",
+}
+"""Classes whose entries refer to another class for the attributes that are identical in both."""
+
+REPEATED_SUMMARY = re.compile(r"[^.`]+\. See `(?P<original>[A-Z]\w+\.\w+)`\.")
+"""A coroutine's docstring that only summarises the synchronous method. The page links to that method instead."""
 
 Function = ast.FunctionDef | ast.AsyncFunctionDef
 
@@ -95,15 +107,25 @@ def format_entry(path: str) -> Iterator[str]:
     shown = {each: member for each, member in members.items() if each[0] != "_" or each in SHOWN_SPECIAL_METHODS}
     if attributes := {each: member for each, member in shown.items() if isinstance(member, Attribute)}:
         yield "**Keys:**" if issubclass(value, dict) else "**Attributes:**"
-        yield "\n".join(
-            f"- {anchor(f'{path}.{each}')}`{each}`"
-            + (f" ({member.type})" if member.type else "")
-            + (f": {format_text(member.description)}" if member.description else "")
-            for each, member in attributes.items()
-        )
+        yield "\n".join(format_attributes(path, attributes))
     for each, member in shown.items():
         if isinstance(member, list) and ast.get_docstring(member[-1]):
             yield from format_function(f"#### `{name}.{each}()`", f"{path}.{each}", member)
+
+
+def format_attributes(path: str, attributes: Mapping[str, Attribute]) -> Iterator[str]:
+    """Yield a list item for each attribute. Those that a similar class describes share one item."""
+    similar = SIMILAR_CLASS_BY_NAME.get(path.rpartition(".")[2], "")
+    described = find_members(getattr(glassraft, similar)) if similar else {}
+    labels = {name: f"{anchor(f'{path}.{name}')}`{name}`" for name in attributes}
+    shared = [name for name, attribute in attributes.items() if described.get(name) == attribute]
+    if shared:
+        yield f"- {', '.join(labels[name] for name in shared)}: As in [`{similar}`](#class-{similar.lower()})."
+    for name, attribute in attributes.items():
+        if name not in shared:
+            kind = f" ({attribute.type})" if attribute.type else ""
+            description = f": {format_text(attribute.description)}" if attribute.description else ""
+            yield f"- {labels[name]}{kind}{description}"
 
 
 def format_django_section() -> Sequence[str]:
@@ -196,7 +218,13 @@ def format_function(heading: str, path: str, definitions: Sequence[Function]) ->
     yield format_heading(heading, path)
     overloads = definitions[:-1] or definitions
     yield python_block("\n".join(format_signature(each.name, each) for each in overloads))
-    yield from format_docstring(ast.get_docstring(definitions[-1]))
+    docstring = ast.get_docstring(definitions[-1]) or ""
+    repeated = REPEATED_SUMMARY.fullmatch(docstring)
+    if repeated and isinstance(definitions[-1], ast.AsyncFunctionDef):
+        original = repeated["original"]
+        yield f"See [`{original}`](#{original.replace('.', '').lower()})."
+    else:
+        yield from format_docstring(docstring)
 
 
 def format_heading(heading: str, path: str) -> str:

@@ -193,6 +193,7 @@ def test_deployment(site: Site) -> None:
     page.check_all_blocks_were_run(
         {
             "docker compose": "it needs Docker",
+            "--join": "test_one_server_grows_to_three_and_survives_its_loss runs it",
             ">> .env": "test_compose.py runs it",
             "submit greet": "test_compose.py runs it",
             "--executor threads": "test_recipes.py runs it",
@@ -347,14 +348,14 @@ def test_one_server_grows_to_three_and_survives_its_loss(site: Site) -> None:
     for number in (2, 3):
         host = site.install(number, page=page)
         first.run(*adapt("scp", number))
-        give_files, join = adapt("sudo -u glassraft glassraft node --id 4", number)
-        host.run(give_files)
-        joined[number] = host.start(join)
+        host.run(site.page.inline("chown -R glassraft: secrets.json tls"))
+        [join] = site.page.block("--join")
+        joined[number] = host.start(join.replace("2", str(number)))
         joined[number].wait_for(JOINED)
     site.write_config()
     for number, node in joined.items():
         node.stop()
-        site[number].run(*adapt("enable --now glassraft@4", number))
+        site[number].run(site.page.inline("systemctl enable --now glassraft@2").replace("2", str(number)))
         site.wait_until_ready()
     first.power_off()
     check_jobs_exist(site[2], job)

@@ -1,7 +1,7 @@
 """The window's key bindings.
 
-Key presses, buttons, playback controls, the help overlay, node menus, hover hints and the table in docs/window.md
-all use this one table.
+Key presses, buttons, playback controls, the help overlay, node menus, hover hints and the table in
+docs/reference/window.md all use this one table.
 """
 
 from collections.abc import Callable, Mapping, Sequence

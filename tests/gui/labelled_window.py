@@ -1,0 +1,58 @@
+"""Render the picture of docs/window.md: the simple view after a submission, with a number on each panel.
+
+    python -m tests.gui.labelled_window
+
+This is a script, not a test. It replays a stored recording, needs no display, and takes its fonts from matplotlib.
+"""
+
+import matplotlib as mpl
+
+from glassraft.gui.drawing.layout import Box, simplify_layout
+from glassraft.gui.drawing.shapes import Circle, DisplayList, Text, TextWidthFunction
+from glassraft.gui.drawing.theme import LIGHT_THEME
+from glassraft.gui.export import typeface
+from glassraft.gui.export.screenshot import write_image
+from glassraft.gui.state.view_state import LEGEND_PARTS
+from tests.gui.simulated_viewing import watch_submission
+from tests.support.scripts import ROOT
+
+OUTPUT = ROOT / "docs" / "window.png"
+SIZE = 1200, 680
+AFTER_SUBMISSION_S = 7.0
+LABELLED_PANELS = ("cluster", "tabs", "queue", "logs")
+"""The panels in the order of the page's list."""
+LABEL_RADIUS = 15
+LABEL_INSET = 19
+LABEL_COLOUR = "#c2185b"
+
+
+def add_label(panel: DisplayList, box: Box, number: int) -> DisplayList:
+    """Return the panel with a number in its bottom right corner."""
+    x = box.width - LABEL_INSET
+    y = box.height - LABEL_INSET
+    disc = Circle("label disc", x, y, LABEL_RADIUS, LABEL_COLOUR)
+    text = Text("label number", x, y, str(number), "#ffffff", "node", "center")
+    return DisplayList((*panel.shapes, disc, text))
+
+
+def draw_window(measure: TextWidthFunction) -> list[tuple[Box, DisplayList]]:
+    viewing = watch_submission(lead_s=0)
+    viewing.view.shows_details = False
+    viewing.view.revealed = set(LEGEND_PARTS)
+    viewing.wait(AFTER_SUBMISSION_S)
+    shown = ("header", *LABELLED_PANELS)
+    boxes = simplify_layout(viewing.panel_boxes(SIZE), len(viewing.present.node_ids), shown=shown, is_lesson=False)
+    panels = {name: viewing.draw(name, box, measure) for name, box in boxes.items()}
+    for number, name in enumerate(LABELLED_PANELS, 1):
+        panels[name] = add_label(panels[name], boxes[name], number)
+    return [(boxes[name], panel) for name, panel in panels.items()]
+
+
+def main() -> None:
+    typeface.FONT_DIRECTORIES = (mpl.get_data_path(),)  # type: ignore[misc, assignment]
+    write_image(OUTPUT, "Glassraft", SIZE, LIGHT_THEME, draw_window)
+    print(f"{OUTPUT}: {OUTPUT.stat().st_size // 1000} kB")
+
+
+if __name__ == "__main__":
+    main()
