@@ -200,7 +200,10 @@ def test_help_lists_exit_statuses() -> None:
         process = subprocess.run(
             [sys.executable, str(ROOT / "jobs.py"), *arguments], capture_output=True, text=True, check=True
         )
-        assert "3    the cluster is unreachable or has no quorum; jobs that were already submitted remain" in process.stdout
+        assert (
+            "3    the cluster is unreachable or has no quorum; jobs that were already submitted remain"
+            in process.stdout
+        )
 
 
 def test_format_duration_uses_largest_whole_unit() -> None:
