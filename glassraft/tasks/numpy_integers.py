@@ -90,6 +90,18 @@ class _ReplacingIterator:
     def __next__(self) -> Any:
         return self._replace(next(self._iterator))
 
+    def __bool__(self) -> bool:
+        return bool(self._iterator)
+
+    def __len__(self) -> int:
+        return len(self._iterator)  # type: ignore[arg-type]
+
+    def __str__(self) -> str:
+        return str(self._iterator)
+
+    def __copy__(self) -> "_ReplacingIterator":
+        return _ReplacingIterator(copy.copy(self._iterator), self._replace)
+
     def __getattr__(self, name: str) -> Any:
         return getattr(self._iterator, name)
 

@@ -1,5 +1,6 @@
 """Tests that typed tasks do not round NumPy's 64-bit integers, and convert other NumPy values as pydantic does."""
 
+import copy
 import csv
 import dataclasses
 from collections import OrderedDict, deque
@@ -13,6 +14,7 @@ import pytest
 from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, PlainSerializer, PlainValidator
 
 from glassraft import BadArgument, JobQueue, task
+from glassraft.tasks.numpy_integers import encode_without_rounding
 
 pytestmark = pytest.mark.usefixtures("tasks_as_before")
 
@@ -165,3 +167,24 @@ def test_validator_sees_the_class_and_attributes_of_an_iterator() -> None:
 
     with JobQueue.inline() as inline:
         assert inline.submit(header, csv.DictReader(["a,b"])).result() == ["a", "b"]
+
+
+@pytest.mark.parametrize("inspect", [str, len, bool, lambda rows: list(copy.copy(rows))])
+def test_iterator_keeps_its_special_methods(inspect: Any) -> None:
+    class Countdown:
+        remaining = 2
+
+        def __iter__(self) -> Any:
+            return self
+
+        def __len__(self) -> int:
+            return self.remaining
+
+        def __next__(self) -> int:
+            if not self.remaining:
+                raise StopIteration
+            self.remaining -= 1
+            return self.remaining
+
+    rows = Countdown()
+    assert encode_without_rounding(inspect, rows) == inspect(rows)
