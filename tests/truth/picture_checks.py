@@ -2,6 +2,7 @@
 
 from collections.abc import Sequence
 
+from glassraft.gui.drawing.shapes import wrap_text
 from glassraft.gui.scene.cluster_diagram import partition_sides
 from glassraft.gui.scene.simple import simple_view
 from glassraft.gui.state.event_ranking import shorten
@@ -57,6 +58,10 @@ def check_that_simple_view_draws_its_statements(truth: Truth) -> None:
         events = statements.pop("events")
         drawn_count = sum(shape.key.endswith(" dot") for shape in shapes)
         for number, event in enumerate(shorten(events, drawn_count)):
-            check_drawn(shapes, f"event {number}", event.text)
+            font = next(shape.font for shape in shapes if shape.key == f"event {number} 0")
+            width = truth.context.width - 2 * simple_view.PADDING - simple_view.STEP_INDENT
+            rows = len(wrap_text(event.text, font, width, truth.context.measure))
+            short_rows = len(wrap_text(event.short_text, font, width, truth.context.measure))
+            check_drawn(shapes, f"event {number}", event.short_text if short_rows < rows else event.text)
         for key, statement in statements.items():
             check_drawn(shapes, key, "" if statement is None else statement.text)
