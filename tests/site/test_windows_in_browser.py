@@ -99,19 +99,21 @@ def test_challenge_counts_moves(page):
     wait_for(lambda: "11 of 12 moves left" in texts(page))
 
 
-def test_all_events_are_opened_by_keyboard_and_announced(page):
-    go_to(page, TWO_FAILOVERS)
-    button = page.get_by_role("button", name="All events")
-    page.focus("#surface")
-    page.keyboard.press("Tab")
-    page.keyboard.press("Enter")
-    expect(button).to_have_attribute("aria-expanded", "true")
-    expect(page.locator("#picture-notice")).to_contain_text("Action: n1 was killed. n2 was elected")
-    page.keyboard.press("Escape")
-    expect(button).to_have_attribute("aria-expanded", "false")
-    expect(button).to_be_focused()
-    go_to(page, "")
-    expect(button).to_be_hidden()
+def test_all_events_are_opened_by_keyboard_and_announced(chromium, site_url):
+    # The shared page remembers that another test has shown the details, which have no list of events.
+    with open_page(chromium, site_url, viewport={"width": 1360, "height": 900}, reduced_motion="reduce") as page:
+        go_to(page, TWO_FAILOVERS)
+        button = page.get_by_role("button", name="All events")
+        page.focus("#surface")
+        page.keyboard.press("Tab")
+        page.keyboard.press("Enter")
+        expect(button).to_have_attribute("aria-expanded", "true")
+        expect(page.locator("#picture-notice")).to_contain_text("Action: n1 was killed. n2 was elected")
+        page.keyboard.press("Escape")
+        expect(button).to_have_attribute("aria-expanded", "false")
+        expect(button).to_be_focused()
+        go_to(page, "")
+        expect(button).to_be_hidden()
 
 
 def test_all_events_are_opened_and_closed_by_touch_on_a_phone(chromium, site_url):
