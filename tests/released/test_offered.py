@@ -37,6 +37,7 @@ CONFLICTS = {
     "0738c962": {},
     "50353e12": {},
     "b0f36228": {},
+    "7725c426": {},
 }
 """The parameters whose positions differ between the releases. The later release wins, as the upgrade page says."""
 

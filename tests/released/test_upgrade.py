@@ -31,8 +31,9 @@ OLDER_RELEASES = [
     "3a24e5ab",
     "0738c962",
     "50353e12",
+    "b0f36228",
 ]
-PREVIOUS_RELEASE = "b0f36228"
+PREVIOUS_RELEASE = "7725c426"
 """The release from which continuous integration upgrades."""
 
 
@@ -107,7 +108,7 @@ def test_rolling_upgrade_loses_no_jobs_and_keeps_digests_equal(
 
 
 @pytest.mark.lengthy
-@pytest.mark.parametrize("commit", ["b0f36228"])
+@pytest.mark.parametrize("commit", [PREVIOUS_RELEASE])
 def test_rollback_after_complete_upgrade_loses_no_jobs_and_keeps_digests_equal(
     release: Path, tmp_path: Path, ports: PortAllocator
 ) -> None:
