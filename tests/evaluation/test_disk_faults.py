@@ -1,15 +1,18 @@
 """Tests of the disk fault sweep: a short run, and that the sweep notices a cluster without its defences."""
 
+import re
 from itertools import count, islice, product
 from pathlib import Path
 from random import Random
 from typing import NoReturn
+from unittest.mock import Mock
 
 import pytest
 
 from glassraft.evaluation.__main__ import main
 from glassraft.evaluation.disk_faults.cases import Damage, File, Moment, Peers, draw_case
 from glassraft.evaluation.disk_faults.cli import run_trial
+from glassraft.evaluation.disk_faults.cluster import JobRanAgain, TrialFailed
 from glassraft.evaluation.disk_faults.file_damage import NodeDirectory
 from glassraft.evaluation.disk_faults.real_cluster import open_real_cluster
 from glassraft.evaluation.disk_faults.trial import Outcome
@@ -110,6 +113,32 @@ def test_damaged_node_must_not_stop_even_outside_the_guarantee(monkeypatch: pyte
     result = run_trial(seed)
     assert result.outcome is Outcome.FAILED
     assert "stopped instead of repairing itself" in result.detail
+
+
+@pytest.mark.thorough
+def test_job_that_runs_again_after_a_replaced_shm_file_is_an_exception(capsys: pytest.CaptureFixture[str]) -> None:
+    assert main(["disk-faults", "--faults", "1", "--seed", "586"]) == 0
+    assert re.search(r"exception: job \w+ was claimed again after it had succeeded", capsys.readouterr().out)
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    ("file", "damage", "moment", "failure", "outcome"),
+    [
+        (File.QUEUE_SHM, Damage.ROLLBACK, Moment.WHILE_RUNNING, JobRanAgain, Outcome.OUTSIDE_GUARANTEE),
+        (File.QUEUE_SHM, Damage.ROLLBACK, Moment.WHILE_RUNNING, TrialFailed, Outcome.FAILED),
+        (File.QUEUE_SHM, Damage.ROLLBACK, Moment.AFTER_KILL, JobRanAgain, Outcome.FAILED),
+        (File.QUEUE_SHM, Damage.BIT_FLIP, Moment.WHILE_RUNNING, JobRanAgain, Outcome.FAILED),
+        (File.QUEUE_WAL, Damage.ROLLBACK, Moment.WHILE_RUNNING, JobRanAgain, Outcome.FAILED),
+    ],
+)
+def test_replaced_shm_file_excuses_no_other_failure_and_no_other_damage(
+    monkeypatch: pytest.MonkeyPatch, file: File, damage: Damage, moment: Moment, failure: type, outcome: Outcome
+) -> None:
+    monkeypatch.setattr(NodeDirectory, "damage", Mock(side_effect=failure("planted")))
+    [seed] = seeds_with(1, file=file, damage=damage, moment=moment)
+    result = run_trial(seed)
+    assert (result.outcome, result.detail) == (outcome, "planted")
 
 
 @pytest.mark.thorough

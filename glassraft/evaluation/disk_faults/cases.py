@@ -80,9 +80,15 @@ class Case:
     def is_outside_guarantee(self) -> bool:
         """Whether a rolled-back directory can meet a lagging node first. Neither of the two can notice the loss.
 
-        The guarantee's other exceptions need a power failure or several damaged nodes, which no case has.
+        `may_run_job_again` is a narrower exception. The guarantee's others need a power failure or several damaged
+        nodes, which no case has.
         """
         return self.file is File.DIRECTORY and self.peers in (Peers.LAGGING, Peers.ONLY_LAGGING)
+
+    @property
+    def may_run_job_again(self) -> bool:
+        """Whether a running node's `-shm` file is replaced, which the guarantee excludes as faulty memory."""
+        return (self.file, self.damage, self.moment) == (File.QUEUE_SHM, Damage.ROLLBACK, Moment.WHILE_RUNNING)
 
     def is_documented_stop(self, message: str) -> bool:
         """Return whether docs/how-to/damaged-disk.md says that this fault stops the node with this message.

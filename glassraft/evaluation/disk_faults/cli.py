@@ -4,7 +4,7 @@ Each seed selects a fault (a bit flip, a zeroed page, a truncation, a lost file 
 the node's role, the moment, and the state of the other two nodes. The trials run in one process, on real files with
 simulated time, or with --real on clusters of node processes. The exit status is 1 if an acknowledged job was lost or
 changed, if a node crashed, if it stopped without damage that is documented to stop it, or if the cluster did not
-recover.
+recover. A trial whose damage the guarantee excludes counts as an exception instead.
 
 With --operator, each seed instead selects one combination of what operators do: lose any subset of a node's files, run
 maintenance on a database or write to it, on one node or on all. The trial follows the messages to restore service.
@@ -30,6 +30,7 @@ from glassraft.util.argparse_types import int_at_least
 from glassraft.util.progress_bar import Progress
 
 DEFAULT_FAULT_COUNT: Final = 1_000
+OUTCOMES_TO_DESCRIBE: Final = (Outcome.STOPPED, Outcome.OUTSIDE_GUARANTEE, Outcome.FAILED)
 
 ClusterFactory = Callable[[Case], AbstractContextManager[Cluster]]
 
@@ -62,7 +63,8 @@ def format_summary(results: Sequence[TrialResult], replay_option: str) -> str:
         "",
         f"{Outcome.WAITED}: the repair waited for a node that was down, and ended once that node was back",
         f"{Outcome.STOPPED}: the damaged node stopped, as the manual describes for this damage",
-        f"{Outcome.OUTSIDE_GUARANTEE}: a rolled-back directory met a lagging node, which the guarantee excludes",
+        f"{Outcome.OUTSIDE_GUARANTEE}: the guarantee excludes the damage: a rolled-back directory met a lagging node,"
+        " or a job ran again after a running node's shm file was replaced",
         f"repairs: {'; '.join(f'{count:,} {kind}' for kind, count in repairs.most_common()) or 'none'}",
         f"{sum(not result.damage for result in results):,} of the harmless faults changed no byte on disk",
     ]
@@ -80,7 +82,7 @@ def add_options(parser: argparse.ArgumentParser) -> None:
     size.add_argument("--real", type=int_at_least(1), metavar="N", help="inject N faults into real clusters instead")
     parser.add_argument("--operator", action="store_true", help="lose sets of files and run maintenance instead")
     add_seed_option(parser, "the first fault, increased by 1 for each further fault")
-    parser.add_argument("--verbose", action="store_true", help="describe every trial, not only stops and failures")
+    parser.add_argument("--verbose", action="store_true", help="describe every trial, not only the unusual ones")
 
 
 def run_from_cli(options: argparse.Namespace) -> int:
@@ -93,7 +95,7 @@ def run_from_cli(options: argparse.Namespace) -> int:
             results.append(run_trial(seed, open_real_cluster if options.real else open_simulated_cluster))
             progress.advance(1, f"{sum(result.outcome is Outcome.FAILED for result in results)} failed")
     for result in results:
-        if options.verbose or count == 1 or result.outcome in (Outcome.STOPPED, Outcome.FAILED):
+        if options.verbose or count == 1 or result.outcome in OUTCOMES_TO_DESCRIBE:
             print(result)
     print(format_summary(results, "--real" if options.real else "--faults"))
     return int(any(result.outcome is Outcome.FAILED for result in results))

@@ -21,6 +21,10 @@ class NodeCrashed(TrialFailed):
     """A node ended with a traceback instead of a message."""
 
 
+class JobRanAgain(TrialFailed):
+    """A worker claimed a job whose result had been acknowledged."""
+
+
 def check_completions(responses: Sequence[Mapping[str, Any]]) -> None:
     """Raise `TrialFailed` if the response to a completion rejects a job, which means that its claim was lost."""
     for response in responses:

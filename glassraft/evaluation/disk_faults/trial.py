@@ -12,7 +12,7 @@ from random import Random
 from typing import Any, Final
 
 from glassraft.evaluation.disk_faults.cases import Case, Moment, Peers
-from glassraft.evaluation.disk_faults.cluster import NODE_IDS, Cluster, JobRecord, NodeCrashed, TrialFailed
+from glassraft.evaluation.disk_faults.cluster import NODE_IDS, Cluster, JobRanAgain, JobRecord, NodeCrashed, TrialFailed
 from glassraft.evaluation.disk_faults.file_damage import DirectoryCopy, NodeDirectory
 from glassraft.jobqueue.states import SUCCEEDED
 
@@ -95,7 +95,7 @@ class AcknowledgedJobs:
         claimed = self._cluster.take(limit)
         for job in claimed:
             if self._expected.get(job["id"], {}).get("state") == SUCCEEDED:
-                raise TrialFailed(f"job {job['id']} was claimed again after it had succeeded")
+                raise JobRanAgain(f"job {job['id']} was claimed again after it had succeeded")
         self.check_unchanged(claimed, "a worker")
         results = [(job["id"], job["token"], f"receipt-{self._random.randrange(10**6)}") for job in claimed]
         if results:
@@ -184,9 +184,7 @@ class Trial:
             outcome, detail = self._classify(has_waited)
         except TrialFailed as failure:
             cause = self._find_cause(failure)
-            is_excusable = not isinstance(cause, NodeCrashed | VictimStopped)
-            is_excused = is_prepared and self._case.is_outside_guarantee and is_excusable
-            outcome = Outcome.OUTSIDE_GUARANTEE if is_excused else Outcome.FAILED
+            outcome = Outcome.OUTSIDE_GUARANTEE if is_prepared and self._is_excused(cause) else Outcome.FAILED
             detail = str(cause)
         return TrialResult(self._case, outcome, self._damage, detail)
 
@@ -286,6 +284,12 @@ class Trial:
         except TrialFailed as cause:
             return cause
         return failure
+
+    def _is_excused(self, cause: TrialFailed) -> bool:
+        """Return whether the guarantee excludes this result of the case's damage."""
+        if self._case.may_run_job_again:
+            return isinstance(cause, JobRanAgain)
+        return self._case.is_outside_guarantee and not isinstance(cause, NodeCrashed | VictimStopped)
 
     def _has_victim_stopped(self) -> bool:
         return bool(self._cluster.exit_cause(self._victim))
