@@ -68,10 +68,13 @@ def test_submission_is_reported_if_the_wait_fails(transport, capsys, command, fl
     assert all(job["id"] in errors for job in transport.queue.list()["jobs"])
 
 
-@pytest.mark.parametrize(("flags", "gives_up"), [("", True), ("--patience 60", False)])
-def test_only_an_explicit_patience_outlasts_refused_connections(flags, gives_up):
+@pytest.mark.parametrize(
+    ("flags", "reports_outage_early", "gives_up"),
+    [("", False, True), ("--patience 60", False, False), ("--patience 60", True, True)],
+)
+def test_only_an_explicit_patience_outlasts_refused_connections(flags, reports_outage_early, gives_up):
     arguments = build_parser("stats").parse_args(f"stats --cluster 127.0.0.1:1 {flags}".split())
-    with options.open_queue(arguments) as queue:
+    with options.open_queue(arguments, reports_outage_early=reports_outage_early) as queue:
         search = LeaderSearch(queue._transport.known_nodes, "Stats", is_write=False, now=0, deadline=15, rng=Random(0))
     search.on_no_response(0, 0, "refused", sent=False, timed_out=False)
     assert search.should_give_up(5) == gives_up

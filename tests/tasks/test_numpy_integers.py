@@ -3,6 +3,7 @@
 import copy
 import csv
 import dataclasses
+import sys
 from collections import OrderedDict, deque
 from collections.abc import Iterable, Iterator, Sequence
 from ipaddress import IPv6Network
@@ -113,6 +114,15 @@ def test_set_keeps_integers_that_round_to_the_same_float() -> None:
 
 def test_integers_from_generator_are_stored_exactly() -> None:
     assert encode(Iterable[Row], ({"id": each} for each in ARRAY)) == [{"id": each} for each in IDS]
+
+
+def test_integers_are_stored_exactly_if_the_generator_first_imports_numpy(monkeypatch: pytest.MonkeyPatch) -> None:
+    def read_rows() -> Iterator[dict[str, Any]]:
+        sys.modules["numpy"] = np
+        yield {"id": SCALAR}
+
+    monkeypatch.delitem(sys.modules, "numpy")
+    assert encode(Iterable[Row], read_rows()) == [{"id": ID}]
 
 
 @pytest.mark.parametrize("value", [iter([ARRAY]), [ARRAY, iter([1])], [Cursor()]])

@@ -177,6 +177,14 @@ def test_late_claim_that_left_slots_free_halves_the_number_of_its_jobs():
     assert worker.claim.count == 3
 
 
+def test_claim_is_late_even_if_only_its_last_job_has_a_short_lease():
+    worker = SteppedWorker(100)
+    worker.now += worker.claim.wait_s + 1.1
+    worker.grant(*[PLAIN] * 5, {"lease_ms": 3_000})
+    worker.wait(0.1)
+    assert worker.claim.count == 3
+
+
 def test_prefetching_does_not_make_up_for_a_halved_count():
     worker = SteppedWorker(4, prefetch=100)
     answer_claim_late(worker, *[PLAIN] * 4, *[PREFETCHED] * 20)
