@@ -222,7 +222,7 @@ def lose_command(cluster: FakeCluster, node: int, run: Callable[[], Any]) -> dic
     cluster.leader = (node + 1) % len(cluster.servers)
     cluster.kill(node, wait=False)
     abort_connection()
-    raise AssertionError("nobody reads this")
+    return {}  # The connection is closed, so the caller never receives this.
 
 
 def depose_leader(cluster: FakeCluster, node: int, run: Callable[[], Any]) -> dict[str, Any]:
