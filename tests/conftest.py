@@ -48,6 +48,9 @@ MULTIPROCESSING_HELPERS = ("multiprocessing.resource_tracker", "multiprocessing.
 TEST_TIMEOUT_S = 300
 """A test that hangs is aborted with a stack dump of every thread. No test normally comes close to this limit."""
 
+LENGTHY_TEST_TIMEOUT_S = 1_800
+"""The limit for a lengthy test. The slowest take 90 s alone, and over 300 s next to others on a busy host."""
+
 GC_THRESHOLD = 20_000
 """Allocations between two runs of the garbage collector. Python's default wastes time on the collected tests."""
 
@@ -104,6 +107,11 @@ def pytest_pycollect_makeitem() -> Generator[None, object, object]:
     if isinstance(cases, list):
         mark_unsampled_cases(cases)
     return cases
+
+
+def pytest_itemcollected(item: pytest.Item) -> None:
+    if item.get_closest_marker("lengthy") and item.config.pluginmanager.hasplugin("timeout"):
+        item.add_marker(pytest.mark.timeout(LENGTHY_TEST_TIMEOUT_S))
 
 
 def pytest_collection_finish(session: pytest.Session) -> None:
