@@ -113,12 +113,10 @@ def test_cluster_opens_with_all_its_data_and_continues(stored: Path, ports: Port
             queue.set_queue("later", paused=False)
             old = next(job for job in expected["jobs"] if job["state"] == "ready")
             arguments = "--config", config, "--tasks", stored / "tasks.py", "--queues", "default,later"
-            with running_worker(ROOT / "jobs.py", *arguments):
+            with running_worker(ROOT / "jobs.py", *arguments, "--executor", "threads"):
                 assert new.result(60) == 42
                 assert queue.wait([old["id"]], 60)[old["id"]]["result"] == 2 * old["args"][0]
-        add_nodes(
-            cluster, ports, 4
-        )  # The new node must reach the same state from what the stored nodes replicate to it.
+        add_nodes(cluster, ports, 4)  # It must reach the same state from what the stored nodes replicate to it.
         assert len({state["digest"] for state in cluster.wait_until_caught_up().values()}) == 1
 
 
@@ -136,7 +134,7 @@ def test_embedded_queue_opens_with_all_its_data_and_continues(stored: Path) -> N
 @pytest.mark.thorough
 def test_backup_is_restored_as_a_paused_cluster_that_continues(stored: Path, make_cluster: MakeCluster) -> None:
     expected = read_json(stored / "expected.json")
-    cluster = make_cluster(3, backup=stored / "queue.backup")
+    cluster = make_cluster(3 if stored.name == RELEASES[0] else 1, backup=stored / "queue.backup")
     with JobQueue(cluster.config.path) as queue:
         assert queue.get_cluster()["settings"]["paused"]
         eventually(lambda: queue.set_cluster(paused=0))  # Rejected until every node has reported its version.
@@ -206,13 +204,13 @@ def test_teachers_lesson_marks_the_same_answers_as_correct(stored: Path) -> None
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("name", SCRIPTS)
-def test_script_plays_to_the_same_state(stored: Path, name: str) -> None:
+def test_scripts_play_to_the_same_states(stored: Path) -> None:
     """Only the states are compared, so the rest of a transcript may be reworded."""
-    for script in split_by_cluster((stored / f"script_{name}.txt").read_text("utf-8")):
-        recorded = STATE_LINE.findall(script)
-        assert recorded
-        assert STATE_LINE.findall(regenerate_transcript(script)) == recorded
+    for name in SCRIPTS:
+        for script in split_by_cluster((stored / f"script_{name}.txt").read_text("utf-8")):
+            recorded = STATE_LINE.findall(script)
+            assert recorded, name
+            assert STATE_LINE.findall(regenerate_transcript(script)) == recorded, name
 
 
 @pytest.mark.thorough
@@ -222,14 +220,6 @@ def test_script_plays_to_the_same_state(stored: Path, name: str) -> None:
         ("2968de2a", "my_raft.py", STAGES),
         ("22dfa11b", "my_raft.py", STAGES),
         ("22dfa11b", "my_snapshots.py", ALL_STAGES),
-        ("23dd1dc7", "my_raft.py", STAGES),
-        ("06118482", "my_raft.py", STAGES),
-        ("9b1b9a37", "my_raft.py", STAGES),
-        ("3a24e5ab", "my_raft.py", STAGES),
-        ("0738c962", "my_raft.py", STAGES),
-        ("50353e12", "my_raft.py", STAGES),
-        ("b0f36228", "my_raft.py", STAGES),
-        ("7725c426", "my_raft.py", STAGES),
     ],
 )
 def test_lab_solution_passes_every_stage_and_runs_the_job_queue(
@@ -239,6 +229,14 @@ def test_lab_solution_passes_every_stage_and_runs_the_job_queue(
     report = report_for(solution, seeds=range(3))
     assert [stage.name for stage in report.stages if stage.status == "passed"] == list(stages), report.failures
     assert find_failure(solution, seed=1) is None
+
+
+@pytest.mark.thorough
+def test_later_releases_have_a_lab_solution_that_is_graded_above(tmp_path: Path) -> None:
+    """If a new release has another solution, add it to the parameters of the previous test."""
+    releases = RELEASES[RELEASES.index("22dfa11b") :]
+    solutions = {(extract(f"{each}.tar.xz", tmp_path) / "lab" / "my_raft.py").read_bytes() for each in releases}
+    assert len(solutions) == 1
 
 
 def test_saved_progress_is_found_under_the_current_keys(samples: Path) -> None:

@@ -12,7 +12,6 @@ from glassraft.jobqueue.machine.state_machine_versions import LATEST_STATE_MACHI
 from tests.released.archives import extract
 from tests.released.mixed_cluster import MixedCluster
 from tests.support.live_cluster import Cluster, eventually, reserve_released_block, write_config
-from tests.support.requirements import open_commit_or_skip
 
 pytestmark = pytest.mark.thorough
 
@@ -57,12 +56,11 @@ def fail_and_retry_workflows(queue, rng):
             queue.retry_where(state="dead")
 
 
-def test_digests_stay_equal_if_workflows_are_retried_throughout_rolling_upgrade(tmp_path, ports):
-    with open_commit_or_skip(RELEASE_WITH_VERSION_8) as files:
-        files.extractall(tmp_path / "release", filter="data")
+@pytest.mark.parametrize("commit", [RELEASE_WITH_VERSION_8])
+def test_digests_stay_equal_if_workflows_are_retried_throughout_rolling_upgrade(release, tmp_path, ports):
     config = write_config(tmp_path / "cluster", ports.take(3))
     rng = random.Random(1)
-    with closing(MixedCluster(config, tmp_path / "release")) as cluster, JobQueue(config.path, timeout_s=60) as queue:
+    with closing(MixedCluster(config, release)) as cluster, JobQueue(config.path, timeout_s=60) as queue:
         cluster.start()
         for id in config.members():
             fail_and_retry_workflows(queue, rng)
@@ -103,11 +101,10 @@ def submit_corrected_prices(queue):
     return {queue.get(job)["args"][0] for job in jobs}
 
 
-def test_rules_for_bulk_retries_and_replacements_change_only_after_rolling_upgrade(tmp_path, ports):
-    with open_commit_or_skip(RELEASE_WITH_VERSION_9) as files:
-        files.extractall(tmp_path / "release", filter="data")
+@pytest.mark.parametrize("commit", [RELEASE_WITH_VERSION_9])
+def test_rules_for_bulk_retries_and_replacements_change_only_after_rolling_upgrade(release, tmp_path, ports):
     config = write_config(tmp_path / "cluster", ports.take(3))
-    with closing(MixedCluster(config, tmp_path / "release")) as cluster, JobQueue(config.path, timeout_s=60) as queue:
+    with closing(MixedCluster(config, release)) as cluster, JobQueue(config.path, timeout_s=60) as queue:
         cluster.start()
         for id in config.members():
             assert retry_failed_requests(queue) == "ready"

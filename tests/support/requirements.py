@@ -43,12 +43,12 @@ def import_tkinter_or_skip() -> ModuleType:
     return pytest.importorskip("tkinter", reason="this Python has no Tk", exc_type=ImportError)
 
 
-def open_commit_or_skip(commit: str) -> tarfile.TarFile:
+def open_commit_or_skip(commit: str, *pathspecs: str) -> tarfile.TarFile:
     """Return an archive of a commit's files. Skip the test if Git or the commit is missing, as in a ZIP download."""
     __tracebackhide__ = True
     if shutil.which("git") is None:
         pytest.skip("Git is not installed")
-    archive = subprocess.run(["git", "-C", ROOT, "archive", commit], capture_output=True)
+    archive = subprocess.run(["git", "-C", ROOT, "archive", commit, *pathspecs], capture_output=True)
     if archive.returncode:
         pytest.skip(f"this checkout does not have the commit {commit}")
     return tarfile.open(fileobj=io.BytesIO(archive.stdout))
