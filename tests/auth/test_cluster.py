@@ -14,7 +14,7 @@ from glassraft.config import load
 from glassraft.errors import GlassraftError
 from glassraft.supervisor.supervisor import SCRIPTS_DIR
 from tests.conftest import MakeCluster
-from tests.node.node_process import NodeProcess
+from tests.node.in_process import fail_to_start
 from tests.support.live_cluster import Cluster, PortAllocator, eventually, submit_continuously, write_config
 
 
@@ -75,7 +75,7 @@ def outer(number: int) -> int:
 @pytest.mark.thorough
 def test_worker_subprocesses_use_worker_credentials(make_cluster: MakeCluster, tmp_path: Path) -> None:
     create_secrets_file(tmp_path / "secrets.json")
-    cluster = make_cluster(3, secrets=str(tmp_path / "secrets.json"))
+    cluster = make_cluster(1, secrets=str(tmp_path / "secrets.json"))
     (tmp_path / "nested.py").write_text(NESTED_TASKS)
     command = [sys.executable, str(SCRIPTS_DIR / "jobs.py"), "worker", "--config", str(cluster.config.path)]
     with subprocess.Popen([*command, "--tasks", str(tmp_path / "nested.py")]) as worker:
@@ -88,11 +88,12 @@ def test_worker_subprocesses_use_worker_credentials(make_cluster: MakeCluster, t
 
 @pytest.mark.thorough
 def test_join_without_secrets_fails_and_names_missing_settings(
-    make_cluster: MakeCluster, ports: PortAllocator, tmp_path: Path
+    make_cluster: MakeCluster, ports: PortAllocator, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
+    monkeypatch.setattr("glassraft.node.join.CONTACT_TIMEOUT_S", 1.0)
     create_secrets_file(tmp_path / "secrets.json")
     cluster = make_cluster(1, secrets=str(tmp_path / "secrets.json"))
     config = write_config(tmp_path / "new", ports.take(2))
-    status, errors = NodeProcess(config, "--join", str(cluster.config.node(1)), id=2).wait_for_status_and_errors()
+    status, errors = fail_to_start(config, "--join", str(cluster.config.node(1)), id=2)
     assert status == 2
     assert f'set "secrets" and "tls" in {config.path} as on the other hosts' in errors

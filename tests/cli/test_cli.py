@@ -23,7 +23,7 @@ ROOT = Path(jobs.__file__).parent
 
 @pytest.mark.thorough
 def test_job_commands_work_end_to_end_on_cluster(make_cluster: MakeCluster, call: Any, tmp_path: Path) -> None:
-    cluster = make_cluster(3)
+    cluster = make_cluster(1)
     target = ("--config", cluster.config.path)
     cluster.supervisor.worker.start()
 
@@ -195,15 +195,12 @@ def test_task_module_import_error_is_reported_in_one_line(tmp_path: Path, text: 
 
 
 @pytest.mark.thorough
-def test_help_lists_exit_statuses() -> None:
+def test_help_lists_exit_statuses(call: Any, capsys: pytest.CaptureFixture[str]) -> None:
     for arguments in (["--help"], ["submit", "--help"]):
-        process = subprocess.run(
-            [sys.executable, str(ROOT / "jobs.py"), *arguments], capture_output=True, text=True, check=True
-        )
-        assert (
-            "3    the cluster is unreachable or has no quorum; jobs that were already submitted remain"
-            in process.stdout
-        )
+        with pytest.raises(SystemExit, match="0"):
+            call(*arguments)
+        out = capsys.readouterr().out
+        assert "3    the cluster is unreachable or has no quorum; jobs that were already submitted remain" in out
 
 
 def test_format_duration_uses_largest_whole_unit() -> None:

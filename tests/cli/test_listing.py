@@ -17,6 +17,7 @@ from glassraft.cli.format import output
 from glassraft.cli.job_file import parse_jobs
 from glassraft.errors import BadArgument
 from tests.conftest import MakeCluster
+from tests.node.in_process import create_cluster_files
 
 
 @pytest.mark.thorough
@@ -173,9 +174,9 @@ def test_output_is_coloured_only_on_terminal_with_rich(
 
 @pytest.mark.thorough
 def test_watch_continues_without_leader(make_cluster: MakeCluster, call: Any) -> None:
-    cluster = make_cluster(3)
-    for node in (1, 2):
-        cluster.kill(node)
+    cluster = make_cluster(3, start=False)
+    create_cluster_files(cluster.config, 3)
+    cluster.restart(3)
     target = ("--cluster", cluster.config.path, "--patience", 0.5)
     status, out, err = call("watch", "--times", 2, "--every", 0.01, *target)
     assert (status, out) == (0, "")

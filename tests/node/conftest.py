@@ -1,6 +1,7 @@
 """Fixtures that run node.py as a subprocess, without a supervisor."""
 
 from collections.abc import Callable, Iterator
+from contextlib import closing
 from pathlib import Path
 
 import pytest
@@ -31,3 +32,16 @@ def run_node() -> Iterator[RunNode]:
     yield run
     for node in nodes:
         node.close()
+
+
+@pytest.fixture(scope="module")
+def shared_node(ports: PortAllocator, tmp_path_factory: pytest.TempPathFactory) -> Iterator[NodeProcess]:
+    """The leader of a one-node cluster for all tests of a module. A test that claims jobs must use `own_queue`."""
+    with closing(NodeProcess(write_config(tmp_path_factory.mktemp("node"), ports.take(1)), "--new")) as node:
+        yield node.wait_until_leader()
+
+
+@pytest.fixture
+def own_queue(tmp_path: Path) -> str:
+    """The name of a queue that no other test uses."""
+    return tmp_path.name

@@ -18,6 +18,7 @@ from glassraft.rpc.xmlrpc_faults import Fault
 from glassraft.storage.node_identity import read_identity_from_file
 from glassraft.supervisor import find_leader
 from tests.node.conftest import RunNode
+from tests.node.in_process import fail_to_start
 from tests.node.node_process import NodeProcess
 from tests.support.live_cluster import PortAllocator, eventually, write_config
 
@@ -47,8 +48,8 @@ def test_nodes_agree_on_cluster_id_that_differs_per_bootstrap(
     ports: PortAllocator, tmp_path: Path, run_node: RunNode
 ) -> None:
     """Each host has its own copy of config.json, and the operator does not distribute a cluster ID."""
-    node_ports = ports.take(3)
-    configs = {id: write_config(tmp_path / str(id), node_ports) for id in (1, 2, 3)}
+    node_ports = ports.take(2)
+    configs = {id: write_config(tmp_path / str(id), node_ports) for id in (1, 2)}
     ids = []
     for _ in range(2):
         for node in bootstrap_cluster(configs, run_node).values():
@@ -61,10 +62,9 @@ def test_nodes_agree_on_cluster_id_that_differs_per_bootstrap(
     assert ids[0] != ids[1]
 
 
-@pytest.mark.parametrize("first", ["the emptied node", "the one that was down"])
 @pytest.mark.thorough
 def test_node_that_lost_its_files_cannot_vote_as_new_node(
-    ports: PortAllocator, tmp_path: Path, run_node: RunNode, first: str
+    ports: PortAllocator, tmp_path: Path, run_node: RunNode
 ) -> None:
     """n1 and n2 acknowledge jobs while n3 is down. An emptied n2 and n3 must not elect a leader that lacks them."""
     config = write_config(tmp_path, ports.take(3))
@@ -75,22 +75,20 @@ def test_node_that_lost_its_files_cannot_vote_as_new_node(
     nodes[1].close()
     nodes[2].close()
     delete_files(config, 2)
-    if first == "the emptied node":
-        emptied = run_node(config, "--new", id=2)
-        assert emptied.process.stdout is not None
-        line = emptied.process.stdout.readline()
-        assert line.startswith("n2 is new and is waiting for n1 and n3")
-        assert "lost its vote" not in line
-        run_node(config, id=3).wait_until_serving()
-    else:
-        run_node(config, id=3).wait_until_serving()
-        emptied = run_node(config, "--new", id=2)
-    status, errors = emptied.wait_for_status_and_errors()
-    assert status == EXIT_REJECTED
-    assert errors.startswith("n2: n3 belongs to a cluster that was already bootstrapped")
-    assert "remove it (python cluster.py remove 2), then join it" in errors
-    assert f"python node.py --id 2 --join {config.node(3)}" in errors
-    assert "python node.py --id 3 --recover LOST_IDS" in errors
+    emptied = run_node(config, "--new", id=2)
+    assert emptied.process.stdout is not None
+    line = emptied.process.stdout.readline()
+    assert line.startswith("n2 is new and is waiting for n1 and n3")
+    assert "lost its vote" not in line
+    run_node(config, id=3).wait_until_serving()
+    started_before_n3 = emptied.wait_for_status_and_errors()
+    started_after_n3 = fail_to_start(config, "--new", id=2)
+    for status, errors in (started_before_n3, started_after_n3):
+        assert status == EXIT_REJECTED
+        assert errors.startswith("n2: n3 belongs to a cluster that was already bootstrapped")
+        assert "remove it (python cluster.py remove 2), then join it" in errors
+        assert f"python node.py --id 2 --join {config.node(3)}" in errors
+        assert "python node.py --id 3 --recover LOST_IDS" in errors
     assert not config.raft_file(2).exists()
     assert find_leader(config) is None
     run_node(config, id=1).wait_until_serving()

@@ -6,6 +6,7 @@ import subprocess
 import sys
 import time
 from collections.abc import Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from pathlib import Path
 from typing import BinaryIO
@@ -15,7 +16,7 @@ import pytest
 from glassraft import GlassraftError, JobFailed, JobQueue
 from glassraft.config import Config
 from glassraft.node.shutdown import EXIT_BUG, OUTPUT_TIMEOUT_S
-from tests.node.conftest import RunNode
+from tests.node.node_process import NodeProcess
 from tests.support.broken_outputs import FAILING_OUTPUTS, fill_pipe, open_broken_output
 from tests.support.live_cluster import eventually
 from tests.support.scripts import ROOT, run_script
@@ -112,9 +113,8 @@ def running_node_with_stalled_reader(
         yield node, reader
 
 
-def worker_arguments(config: Config, directory: Path, executor: str) -> list[object]:
-    (directory / "talking.py").write_text(TASKS)
-    options = ["--tasks", "talking.py", "--concurrency", "1", "--executor", executor]
+def worker_arguments(config: Config, queue_name: str, executor: str) -> list[object]:
+    options = ["--tasks", "talking.py", "--queues", queue_name, "--concurrency", "1", "--executor", executor]
     return [ROOT / "jobs.py", "worker", "--config", config.path, *options]
 
 
@@ -178,38 +178,45 @@ assert sys.stdout.line_buffering
 @pytest.mark.parametrize("kind", FAILING_OUTPUTS)
 @pytest.mark.parametrize("executor", ["processes", "threads"])
 def test_worker_finishes_jobs_that_print_and_exits(
-    config: Config, run_node: RunNode, tmp_path: Path, executor: str, kind: str
+    shared_node: NodeProcess, own_queue: str, tmp_path: Path, executor: str, kind: str
 ) -> None:
-    run_node(config, "--new").wait_until_leader()
+    (tmp_path / "talking.py").write_text(TASKS)
     with (
-        JobQueue(config.path) as queue,
+        JobQueue(shared_node.config.path) as queue,
         open_broken_output(kind) as output,
-        running(worker_arguments(config, tmp_path, executor), tmp_path, output) as worker,
+        running(worker_arguments(shared_node.config, own_queue, executor), tmp_path, output) as worker,
     ):
         for task in ("talk", "talk_async", "talk"):
-            assert queue.submit(task, max_attempts=1).result(TIMEOUT_S) == 1
+            assert queue.submit(task, queue=own_queue, max_attempts=1).result(TIMEOUT_S) == 1
         if kind == "full":
             with pytest.raises(JobFailed, match="No space left"):
-                queue.submit("save", max_attempts=1).result(TIMEOUT_S)
+                queue.submit("save", queue=own_queue, max_attempts=1).result(TIMEOUT_S)
         worker.terminate()
         assert worker.wait(TIMEOUT_S) == 0
 
 
-@pytest.mark.parametrize("task", ["talk", "talk_async", "talk_in_child", "crash"])
-def test_reader_that_pauses_gets_every_line_of_a_process_that_exits(
-    config: Config, run_node: RunNode, tmp_path: Path, task: str
-) -> None:
-    """Reading takes longer than the time that a job process gets for its exit."""
-    run_node(config, "--new").wait_until_leader()
-    count = 50_000
-    with JobQueue(config.path) as queue:
-        queue.submit(task, count, timeout=600, max_attempts=1)
-    arguments = [*worker_arguments(config, tmp_path, "processes"), "--burst", "--max-jobs-per-process", "1"]
+def read_slowly(arguments: Sequence[object], directory: Path) -> bytes:
+    """Run a program and return its output, of which one pipe's capacity is read per second."""
     read, write = os.pipe()
-    with running(arguments, tmp_path, write), open(read, "rb", buffering=0) as reader:
+    output = b""
+    with running(arguments, directory, write), open(read, "rb", buffering=0) as reader:
         os.close(write)
-        output = b""
         while data := reader.read(65_536):
             output += data
             time.sleep(1)  # This makes the reader slow. The loop waits for the end of the output.
-    assert [line for line in output.splitlines() if line.startswith(b"line")] == [b"line %d" % n for n in range(count)]
+    return output
+
+
+def test_reader_that_pauses_gets_every_line_of_a_process_that_exits(shared_node: NodeProcess, tmp_path: Path) -> None:
+    """Reading takes longer than the time that a job process gets for its exit, so the workers run concurrently."""
+    (tmp_path / "talking.py").write_text(TASKS)
+    count = 50_000
+    outputs = {}
+    with JobQueue(shared_node.config.path) as queue, ThreadPoolExecutor(4) as pool:
+        for task in ("talk", "talk_async", "talk_in_child", "crash"):
+            queue.submit(task, count, queue=task, timeout=600, max_attempts=1)
+            worker = worker_arguments(shared_node.config, task, "processes")
+            outputs[task] = pool.submit(read_slowly, [*worker, "--burst", "--max-jobs-per-process", "1"], tmp_path)
+    for task, output in outputs.items():
+        lines = [line for line in output.result().splitlines() if line.startswith(b"line")]
+        assert lines == [b"line %d" % n for n in range(count)], task

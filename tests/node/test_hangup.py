@@ -15,6 +15,7 @@ from glassraft import JobQueue
 from glassraft.config import Config
 from tests.cluster.cluster_process import descendants
 from tests.node.conftest import RunNode
+from tests.node.node_process import NodeProcess
 from tests.support.live_cluster import eventually
 from tests.support.scripts import ROOT
 
@@ -82,20 +83,20 @@ def test_node_ignores_sighup_as_service_or_under_nohup(
 
 @pytest.mark.parametrize("has_terminal", [False, True])
 def test_sighup_stops_worker_only_in_terminal(
-    config: Config, run_node: RunNode, terminal: Terminal, has_terminal: bool
+    shared_node: NodeProcess, own_queue: str, terminal: Terminal, has_terminal: bool
 ) -> None:
-    run_node(config, "--new").wait_until_leader()
-    command = [sys.executable, ROOT / "jobs.py", "worker", "--config", config.path]
+    config = shared_node.config
+    command = [sys.executable, ROOT / "jobs.py", "worker", "--config", config.path, "--queues", own_queue]
     prepare = terminal.attach if has_terminal else detach
     with JobQueue(config.path) as queue, subprocess.Popen(command, preexec_fn=prepare) as worker:
         try:
-            queue.submit("primes", 1, 100).result(60)
+            queue.submit("primes", 1, 100, queue=own_queue).result(60)
             if has_terminal:
                 terminal.window.close()
                 assert worker.wait(60) == 0
             else:
                 worker.send_signal(signal.SIGHUP)
-                queue.submit("primes", 1, 100, delay=0.5).result(60)
+                queue.submit("primes", 1, 100, queue=own_queue, delay=0.5).result(60)
         finally:
             worker.terminate()
 
@@ -127,7 +128,7 @@ async def wait_async():
     return wait.function()
 
 if __name__ == "__main__":
-    Worker(JobQueue(sys.argv[1]), concurrency=1).run()
+    Worker(JobQueue(sys.argv[1]), queues=[sys.argv[2]], concurrency=1).run()
 """
 
 
@@ -138,30 +139,30 @@ if __name__ == "__main__":
     ids=["processes", "async", "threads", "reload", "application"],
 )
 def test_sighup_to_every_process_of_a_service_ends_none(
-    config: Config, run_node: RunNode, tmp_path: Path, options: list[str] | None, task: str
+    shared_node: NodeProcess, own_queue: str, tmp_path: Path, options: list[str] | None, task: str
 ) -> None:
     """`systemctl kill` signals every process. The programs that a task starts still get the default action."""
-    run_node(config, "--new").wait_until_leader()
+    config = shared_node.config
     (tmp_path / "waiting.py").write_text(WAITING_TASKS)
     if options is None:
-        command = [sys.executable, "waiting.py", config.path]
+        command = [sys.executable, "waiting.py", config.path, own_queue]
     else:
         command = [sys.executable, ROOT / "jobs.py", "worker", "--config", config.path, "--tasks", "waiting.py"]
-        command += ["--concurrency", "1", *options]
+        command += ["--queues", own_queue, "--concurrency", "1", *options]
     environment = {**os.environ, "PYTHONPATH": str(ROOT)}
     with (
         JobQueue(config.path) as queue,
         subprocess.Popen(command, cwd=tmp_path, env=environment, preexec_fn=detach) as worker,
     ):
         try:
-            job = queue.submit(task, max_attempts=1)
+            job = queue.submit(task, queue=own_queue, max_attempts=1)
             eventually((tmp_path / "started").exists, 60)
             processes = {worker.pid, *descendants(worker.pid)}
             for pid in processes:
                 os.kill(pid, signal.SIGHUP)
             (tmp_path / "finish").touch()
             assert job.result(60) == -signal.SIGHUP
-            assert queue.submit(task, delay=0.5).result(60) == -signal.SIGHUP
+            assert queue.submit(task, queue=own_queue, delay=0.5).result(60) == -signal.SIGHUP
             assert processes <= {worker.pid, *descendants(worker.pid)}
         finally:
             (tmp_path / "finish").touch()
@@ -187,11 +188,10 @@ def test_sighup_stops_launcher_only_in_terminal(config: Config, terminal: Termin
             launcher.terminate()
 
 
-def test_dashboard_ignores_sighup_without_terminal(config: Config, run_node: RunNode) -> None:
+def test_dashboard_ignores_sighup_without_terminal(shared_node: NodeProcess) -> None:
     pytest.importorskip("flask")
     pytest.importorskip("waitress")
-    run_node(config, "--new").wait_until_leader()
-    command = [sys.executable, ROOT / "jobs.py", "web", "--config", config.path, "--port", "0", "--json"]
+    command = [sys.executable, ROOT / "jobs.py", "web", "--config", shared_node.config.path, "--port", "0", "--json"]
     with subprocess.Popen(command, preexec_fn=detach, stdout=subprocess.PIPE) as dashboard:
         try:
             url = json.loads(dashboard.stdout.readline())["url"]

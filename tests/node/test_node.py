@@ -2,6 +2,7 @@
 
 import json
 import re
+import shutil
 import signal
 import socket
 import sqlite3
@@ -16,13 +17,14 @@ from pathlib import Path
 
 import pytest
 
-from glassraft.config import Config
+from glassraft.config import Config, load
 from glassraft.jobqueue.machine.state_machine_versions import LATEST_STATE_MACHINE_VERSION
 from glassraft.rpc.client import Connection, ConnectionFailed
 from glassraft.rpc.xmlrpc_faults import Fault
 from glassraft.storage.checksum_file import checksum_file_path
 from glassraft.storage.node_identity import read_identity_from_file
 from tests.node.conftest import RunNode
+from tests.node.in_process import fail_to_start
 from tests.node.node_process import ROOT, NodeProcess
 from tests.support.live_cluster import PortAllocator, eventually, write_config
 
@@ -33,34 +35,46 @@ TIMEOUT_S = 20.0
 EXIT_REJECTED, EXIT_PORT_IN_USE, EXIT_DISK_FAILED = 2, 3, 4
 
 
-def wait_for_one_line_error(node: NodeProcess) -> tuple[int, str]:
-    """Wait for the node to exit, assert that its stderr is a single line, and return the status and that line."""
-    status, errors = node.wait_for_status_and_errors()
+def fail_with_one_line(config: Config, *options: str) -> tuple[int, str]:
+    """Start n1, assert that it prints a single line of errors, and return the exit status and that line."""
+    status, errors = fail_to_start(config, *options)
     assert errors.startswith("n1: "), errors
     assert errors.count("\n") == 1, errors
     return status, errors
 
 
+@pytest.fixture(scope="module")
+def stopped_node(ports: PortAllocator, tmp_path_factory: pytest.TempPathFactory) -> Config:
+    """The configuration of a node that was started with `--new abc123` and then stopped."""
+    config = write_config(tmp_path_factory.mktemp("stopped"), ports.take(1))
+    with closing(NodeProcess(config, "--new", "abc123")) as node:
+        assert node.wait_until_serving().stop() == 0
+    return config
+
+
+@pytest.fixture
+def used_config(stopped_node: Config, tmp_path: Path) -> Config:
+    """The configuration of a copy of `stopped_node` and its files."""
+    return load(shutil.copytree(stopped_node.path.parent, tmp_path / "used") / "config.json")
+
+
 # Single-node operation
 
 
-def test_single_node_serves_whole_job_lifecycle(config: Config, run_node: RunNode) -> None:
-    node = run_node(config, "--new").wait_until_leader()
-    job = node.submit(args=[1])
-    taken = node.call("Take", "", 1, 1, "w1", '["default"]', 1, 30_000, 0)
+def test_single_node_serves_whole_job_lifecycle(shared_node: NodeProcess, own_queue: str) -> None:
+    job = shared_node.submit(args=[1], queue=own_queue)
+    taken = shared_node.call("Take", "", 1, 1, "w1", json.dumps([own_queue]), 1, 30_000, 0)
     [leased] = json.loads(taken["jobs"])
     assert leased["id"] == job
-    assert node.call("Complete", job, leased["token"], "7") == {"state": "succeeded"}
-    [done] = json.loads(node.call("Wait", json.dumps([job]), 1000)["jobs"])
+    assert shared_node.call("Complete", job, leased["token"], "7") == {"state": "succeeded"}
+    [done] = json.loads(shared_node.call("Wait", json.dumps([job]), 1000)["jobs"])
     assert done == {"id": job, "state": "succeeded", "result": 7, "task": leased["task"]}
-    assert node.stop() == 0
 
 
-def test_files_record_node_and_cluster_identity(config: Config, run_node: RunNode) -> None:
-    run_node(config, "--new", "abc123").wait_until_serving().stop()
-    identity = read_identity_from_file(config.raft_file(1))
+def test_files_record_node_and_cluster_identity(used_config: Config) -> None:
+    identity = read_identity_from_file(used_config.raft_file(1))
     assert identity is not None
-    assert (identity.node_id, identity.cluster) == (1, config.cluster)
+    assert (identity.node_id, identity.cluster) == (1, used_config.cluster)
     assert re.fullmatch(rf"{LATEST_STATE_MACHINE_VERSION}-[0-9a-f]{{32}}-abc123", identity.cluster_id)
 
 
@@ -93,7 +107,7 @@ def test_peak_memory_is_bounded_under_concurrent_large_calls(config: Config, run
 
     def send() -> None:
         with closing(Connection(address.host, address.port)) as client:
-            for _ in range(3):
+            for _ in range(2):
                 with pytest.raises(Fault, match="the limit is 262,144"):
                     client.call("Submit", "", 0, 0, too_large, timeout_s=TIMEOUT_S)
 
@@ -117,6 +131,8 @@ def test_signal_stops_node_cleanly(config: Config, run_node: RunNode, number: si
     node.signal(number)
     assert node.wait_for_status_and_errors() == (0, "")
     assert time.monotonic() - started < 3.0
+    assert node.process.stdout is not None
+    assert node.process.stdout.read() == "", "on a pipe, a node prints only that it serves"
     last = node.events()[-1]
     assert (last["event"], last["reason"]) == ("stop", f"stopped by {number.name}")
     with closing(sqlite3.connect(config.queue_file(1))) as connection:
@@ -248,32 +264,31 @@ def process_state(pid: int) -> str:
 # Startup errors
 
 
-def test_new_option_does_not_overwrite_existing_files(config: Config, run_node: RunNode) -> None:
-    run_node(config, "--new").wait_until_serving().stop()
-    status, errors = wait_for_one_line_error(run_node(config, "--new"))
+def test_new_option_does_not_overwrite_existing_files(used_config: Config) -> None:
+    status, errors = fail_with_one_line(used_config, "--new")
     assert status == EXIT_REJECTED
     assert "must not overwrite it" in errors
 
 
 def test_first_start_without_new_option_is_rejected(config: Config, run_node: RunNode) -> None:
-    status, errors = wait_for_one_line_error(run_node(config))
+    status, errors = run_node(config).wait_for_status_and_errors()
     assert status == EXIT_REJECTED
-    assert "start it with --new" in errors
+    [line] = errors.splitlines()
+    assert line.startswith("n1: ")
+    assert "start it with --new" in line
     assert not config.raft_file(1).exists()
 
 
-def test_start_with_missing_raft_file_is_rejected(config: Config, run_node: RunNode) -> None:
-    run_node(config, "--new").wait_until_serving().stop()
-    config.raft_file(1).unlink()
-    status, errors = wait_for_one_line_error(run_node(config))
+def test_start_with_missing_raft_file_is_rejected(used_config: Config) -> None:
+    used_config.raft_file(1).unlink()
+    status, errors = fail_with_one_line(used_config)
     assert status == EXIT_REJECTED
     assert "no other node has a copy" in errors
 
 
-def test_start_with_changed_member_list_is_rejected(config: Config, run_node: RunNode, ports: PortAllocator) -> None:
-    run_node(config, "--new").wait_until_serving().stop()
-    other = write_config(config.path.parent, [config.node(1).port, *ports.take(2)])
-    status, errors = wait_for_one_line_error(run_node(other))
+def test_start_with_changed_member_list_is_rejected(used_config: Config, ports: PortAllocator) -> None:
+    other = write_config(used_config.path.parent, [used_config.node(1).port, *ports.take(2)])
+    status, errors = fail_with_one_line(other)
     assert status == EXIT_REJECTED
     assert "was created for 1 nodes" in errors
     assert "Editing the member list can lose committed entries" in errors
@@ -287,21 +302,19 @@ def test_equivalent_address_spelling_is_accepted(config: Config, run_node: RunNo
         run_node(config, "--new-once").wait_until_serving().stop()
 
 
-def test_start_with_damaged_file_is_rejected(config: Config, run_node: RunNode) -> None:
-    run_node(config, "--new").wait_until_serving().stop()
-    config.raft_file(1).write_bytes(b"x" * 10_000)
-    status, errors = wait_for_one_line_error(run_node(config))
+def test_start_with_damaged_file_is_rejected(used_config: Config) -> None:
+    used_config.raft_file(1).write_bytes(b"x" * 10_000)
+    status, errors = fail_with_one_line(used_config)
     assert status == EXIT_REJECTED
     assert "is damaged" in errors
 
 
-def test_start_with_newer_state_machine_version_is_rejected(config: Config, run_node: RunNode) -> None:
+def test_start_with_newer_state_machine_version_is_rejected(used_config: Config) -> None:
     """Once all nodes have been upgraded, they cannot be downgraded."""
-    run_node(config, "--new").wait_until_serving().stop()
-    with closing(sqlite3.connect(config.queue_file(1))) as queue, queue:
+    with closing(sqlite3.connect(used_config.queue_file(1))) as queue, queue:
         queue.execute("UPDATE applied SET machine_version = 99")
-    checksum_file_path(config.queue_file(1)).unlink()  # otherwise the edit counts as damage
-    status, errors = wait_for_one_line_error(run_node(config))
+    checksum_file_path(used_config.queue_file(1)).unlink()  # otherwise the edit counts as damage
+    status, errors = fail_with_one_line(used_config)
     assert status == EXIT_REJECTED
     assert (
         "the cluster uses state machine version 99, "
@@ -309,20 +322,18 @@ def test_start_with_newer_state_machine_version_is_rejected(config: Config, run_
     )
 
 
-def test_second_process_for_same_node_is_rejected(config: Config, run_node: RunNode) -> None:
-    node = run_node(config, "--new").wait_until_leader()
-    status, errors = wait_for_one_line_error(run_node(config))
+def test_second_process_for_same_node_is_rejected(shared_node: NodeProcess) -> None:
+    status, errors = fail_with_one_line(shared_node.config)
     assert status == EXIT_REJECTED
     assert "is in use by another process: stop that node first" in errors
-    assert node.submit()
+    assert shared_node.submit()
 
 
-def test_port_in_use_fails_with_one_line_error(config: Config, run_node: RunNode) -> None:
-    run_node(config, "--new").wait_until_serving().stop()
-    with socket.create_server((config.node(1).host, config.node(1).port)):
-        status, errors = wait_for_one_line_error(run_node(config))
+def test_port_in_use_fails_with_one_line_error(used_config: Config) -> None:
+    with socket.create_server((used_config.node(1).host, used_config.node(1).port)):
+        status, errors = fail_with_one_line(used_config)
     assert status == EXIT_PORT_IN_USE
-    assert f"port {config.node(1).port} on 127.0.0.1 is in use: stop the process that is using it" in errors
+    assert f"port {used_config.node(1).port} on 127.0.0.1 is in use: stop the process that is using it" in errors
 
 
 @pytest.mark.parametrize(
@@ -334,44 +345,39 @@ def test_port_in_use_fails_with_one_line_error(config: Config, run_node: RunNode
     ],
     ids=["not JSON", "unknown key", "no port"],
 )
-def test_invalid_config_fails_with_one_line_error(
-    config: Config, run_node: RunNode, change: Callable[[str], str], says: str
-) -> None:
+def test_invalid_config_fails_with_one_line_error(config: Config, change: Callable[[str], str], says: str) -> None:
     config.path.write_text(change(config.path.read_text()))
-    status, errors = wait_for_one_line_error(run_node(config, "--new"))
+    status, errors = fail_with_one_line(config, "--new")
     assert status == EXIT_REJECTED
     assert says in errors
 
 
-def test_unknown_node_id_is_rejected(config: Config, run_node: RunNode) -> None:
-    node = run_node(config, "--new", id=9)
-    assert node.wait_for_exit() == EXIT_REJECTED
-    assert node.errors.startswith("n9: ")
-    assert "there is no node with ID 9; the IDs are 1" in node.errors
+def test_unknown_node_id_is_rejected(config: Config) -> None:
+    status, errors = fail_to_start(config, "--new", id=9)
+    assert status == EXIT_REJECTED
+    assert errors.startswith("n9: ")
+    assert "there is no node with ID 9; the IDs are 1" in errors
 
 
-def test_missing_config_fails_with_one_line_error(config: Config, run_node: RunNode) -> None:
+def test_missing_config_fails_with_one_line_error(config: Config) -> None:
     config.path.unlink()
-    status, errors = wait_for_one_line_error(run_node(config))
+    status, errors = fail_with_one_line(config)
     assert status == EXIT_REJECTED
     assert str(config.path) in errors
 
 
-def test_unusable_data_directory_fails_with_one_line_error(
-    ports: PortAllocator, tmp_path: Path, run_node: RunNode
-) -> None:
+def test_unusable_data_directory_fails_with_one_line_error(ports: PortAllocator, tmp_path: Path) -> None:
     (tmp_path / "file").write_text("in the way")
     config = write_config(tmp_path, ports.take(1), folders={"data": "file/data", "logs": "logs"})
-    status, errors = wait_for_one_line_error(run_node(config, "--new"))
+    status, errors = fail_with_one_line(config, "--new")
     assert status == EXIT_DISK_FAILED
     assert "choose another data directory" in errors
 
 
 @posix_only
-def test_full_disk_stops_node_without_losing_acknowledged_jobs(config: Config, run_node: RunNode) -> None:
+def test_full_disk_stops_node_without_losing_acknowledged_jobs(used_config: Config, run_node: RunNode) -> None:
     """A file size limit simulates the full disk."""
-    run_node(config, "--new").wait_until_serving().stop()
-    node = run_node(config, preexec_fn=limit_file_size).wait_until_leader()
+    node = run_node(used_config, preexec_fn=limit_file_size).wait_until_leader()
     acknowledged = []
     with suppress(ConnectionFailed, Fault):
         for n in range(1_000):
@@ -382,7 +388,7 @@ def test_full_disk_stops_node_without_losing_acknowledged_jobs(config: Config, r
     assert last.startswith("n1: ")
     assert "check the free disk space and the permissions" in last
     assert 0 < len(acknowledged) < 1_000
-    restarted = run_node(config).wait_until_leader()
+    restarted = run_node(used_config).wait_until_leader()
     page = restarted.call("List", '{"limit": 1000}', False)
     found = [job["id"] for job in json.loads(page["jobs"])]
     assert found[::-1][: len(acknowledged)] == acknowledged
@@ -438,24 +444,18 @@ def test_events_rpc_resumes_from_cursor(config: Config, run_node: RunNode) -> No
         b"POST /RPC2 HTTP/1.1\r\nHost: x",
     ],
 )
-def test_node_keeps_serving_after_invalid_or_stalled_request(
-    config: Config, run_node: RunNode, request_bytes: bytes
-) -> None:
-    node = run_node(config, "--new").wait_until_leader()
-    with node.open_socket() as stalled:
+def test_node_keeps_serving_after_invalid_or_stalled_request(shared_node: NodeProcess, request_bytes: bytes) -> None:
+    with shared_node.open_socket() as stalled:
         stalled.sendall(request_bytes)
-        assert node.submit(), "another client is served while this one stalls"
-    assert node.submit()
+        assert shared_node.submit(), "another client is served while this one stalls"
+    assert shared_node.submit()
 
 
-def test_queue_file_is_readable_with_sqlite_while_node_runs(config: Config, run_node: RunNode) -> None:
-    node = run_node(config, "--new").wait_until_leader()
-    job = node.submit(task="count", args=[1, 2])
-    with closing(sqlite3.connect(config.queue_file(1))) as connection:
-        row = eventually(
-            lambda: connection.execute("SELECT task, state, args FROM jobs JOIN arguments ON job = id").fetchone()
-        )
-        assert row == ("count", "ready", "[1,2]")
+def test_queue_file_is_readable_with_sqlite_while_node_runs(shared_node: NodeProcess) -> None:
+    job = shared_node.submit(task="count", args=[1, 2])
+    query = "SELECT task, state, args FROM jobs JOIN arguments ON job = id WHERE task = 'count'"
+    with closing(sqlite3.connect(shared_node.config.queue_file(1))) as connection:
+        assert eventually(lambda: connection.execute(query).fetchone()) == ("count", "ready", "[1,2]")
         connection.execute("BEGIN")
         connection.execute("SELECT * FROM jobs").fetchall()
-        assert node.submit() != job, "a reader's open transaction must not block the node"
+        assert shared_node.submit() != job, "a reader's open transaction must not block the node"

@@ -59,14 +59,6 @@ def test_terminal_shows_the_sentences_of_the_log(config: Config, run_node: RunNo
 
 
 @pytest.mark.thorough
-def test_node_on_a_pipe_prints_one_line(config: Config, run_node: RunNode) -> None:
-    node = run_node(config, "--new-once").wait_until_leader()
-    assert node.stop() == 0
-    assert node.process.stdout is not None
-    assert node.process.stdout.read() == ""
-
-
-@pytest.mark.thorough
 def test_supervised_node_prints_no_sentences(config: Config, run_node: RunNode, terminal: Terminal) -> None:
     node = run_node(config, "--new-once", "--supervised", preexec_fn=terminal.attach)
     terminal.read_until("n1 serves")

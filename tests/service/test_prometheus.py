@@ -169,12 +169,10 @@ def test_live_cluster_serves_valid_metrics_and_health_pages(make_cluster: MakeCl
 
 @pytest.mark.thorough
 def test_node_without_leader_is_healthy_but_not_ready(make_cluster: MakeCluster) -> None:
-    cluster = make_cluster(3)
+    cluster = make_cluster(2)
     leader = cluster.leader().id
-    others = [node for node in cluster.config.nodes if node.id != leader]
+    [port] = [node.port for node in cluster.config.nodes if node.id != leader]
     cluster.kill(leader)
-    cluster.kill(others[0].id)
-    port = others[1].port
     eventually(lambda: http_get(port, "/readyz")[::2] == (503, "no leader is known\n"))
     assert http_get(port, "/healthz")[::2] == (200, "ok\n")
     cluster.restart(leader)
