@@ -10,11 +10,13 @@ from typing import Any
 import pytest
 
 from glassraft import JobQueue
+from glassraft.cli import main
 from glassraft.jobqueue import backup_file
 from glassraft.rpc.client import Connection
 from glassraft.rpc.xmlrpc_faults import Fault
 from tests.conftest import MakeCluster
 from tests.node.conftest import RunNode
+from tests.node.in_process import fail_to_start
 from tests.node.node_process import ROOT
 from tests.support.live_cluster import Cluster, PortAllocator, eventually, write_config
 
@@ -22,18 +24,18 @@ INDEX_GAP = 2**32
 EXIT_REJECTED = 2
 
 
-def run_script(*arguments: object) -> subprocess.CompletedProcess[str]:
-    """Run a Python script from the repository root and capture its output."""
-    command = [sys.executable, *map(str, arguments)]
-    return subprocess.run(command, cwd=ROOT, capture_output=True, text=True, timeout=120)
-
-
-def start_restored_cluster(make_cluster: MakeCluster, backup: Path) -> Cluster:
-    """Start a new cluster from the backup, on new ports, and wait for a leader."""
-    cluster = make_cluster(3, start=False, backup=backup)
-    cluster.start()
-    cluster.leader()
-    return cluster
+@pytest.fixture(scope="module")
+def backups(ports: PortAllocator, tmp_path_factory: pytest.TempPathFactory) -> tuple[Path, Path, str]:
+    """A backup with one job, a later backup of the same cluster, and the ID of that job."""
+    directory = tmp_path_factory.mktemp("backups")
+    with closing(Cluster(write_config(directory, ports.take(1)))) as cluster:
+        cluster.start()
+        with JobQueue(cluster.config.path) as queue:
+            job = queue.submit("t").id
+            queue.backup(directory / "one")
+            queue.submit("t")
+            queue.backup(directory / "other")
+    return directory / "one", directory / "other", job
 
 
 def visible_state(queue: JobQueue) -> dict[str, Any]:
@@ -66,8 +68,16 @@ def populate(queue: JobQueue) -> None:
 
 
 @pytest.mark.thorough
-def test_restored_cluster_has_all_backed_up_state(make_cluster: MakeCluster, tmp_path: Path) -> None:
-    old = make_cluster(3)
+def test_restored_cluster_has_all_backed_up_state(
+    make_cluster: MakeCluster, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    def run(*arguments: object) -> str:
+        status = main([*map(str, arguments)])
+        output = capsys.readouterr()
+        assert (status, output.err) == (0, "")
+        return output.out
+
+    old = make_cluster(2)
     follower = old.config.node(old.followers(old.leader().id)[0])
     file = tmp_path / "backup"
     with JobQueue(old.config.path) as queue:
@@ -75,16 +85,15 @@ def test_restored_cluster_has_all_backed_up_state(make_cluster: MakeCluster, tmp
         running = queue.submit("t", queue="running").id
         [lost] = queue.take("w", ["running"], 1)
         expected = visible_state(queue)
-        result = run_script("jobs.py", "backup", file, "--cluster", follower, "--json")
-        assert (result.returncode, result.stderr) == (0, "")
+        summary = json.loads(run("backup", file, "--cluster", follower, "--json"))
         queue.submit("t", queue="too late")
         last_index = old.state(follower.id)["last_log_index"]
-    summary = json.loads(result.stdout)
     assert (summary["jobs"]["running"], summary["jobs"]["succeeded"], summary["schedules"]) == (1, 1, 1)
-    assert json.loads(run_script("jobs.py", "backup", "--check", file, "--json").stdout) == summary
-    assert "1 running" in run_script("jobs.py", "backup", "--check", file).stdout
+    assert json.loads(run("backup", "--check", file, "--json")) == summary
+    assert "1 running" in run("backup", "--check", file)
 
-    new = start_restored_cluster(make_cluster, file)
+    new = make_cluster(3, backup=file)
+    new.leader()
     with JobQueue(new.config.path) as queue:
         eventually(lambda: queue.get(running)["state"] == "ready")
         found = visible_state(queue)
@@ -97,7 +106,7 @@ def test_restored_cluster_has_all_backed_up_state(make_cluster: MakeCluster, tmp
         assert queue.take("w", ["q", "running"], 9) == []
         with pytest.raises(Fault, match="no longer valid"):
             queue.complete(running, lost["token"], None)
-        assert run_script("jobs.py", "cluster", "resume", "--cluster", new.config.path).stdout == "resumed\n"
+        assert run("cluster", "resume", "--cluster", new.config.path) == "resumed\n"
         [taken] = queue.take("w", ["running"], 1)
         assert taken["token"] > last_index + INDEX_GAP
         assert queue.submit("t").id > max(job["id"] for job in expected["jobs"])
@@ -114,19 +123,6 @@ def with_restored_prune_time(job: dict[str, Any], found: dict[str, Any]) -> dict
     [now] = [each for each in found["jobs"] if each["id"] == job["id"]]
     assert 0 <= now["prune_ms"] - job["prune_ms"] < 120_000
     return job | {"prune_ms": now["prune_ms"]}
-
-
-@pytest.mark.thorough
-def test_numbered_call_after_restore_fails_with_session_expired(make_cluster: MakeCluster, tmp_path: Path) -> None:
-    old = make_cluster(1)
-    with JobQueue(old.config.path) as queue:
-        queue.submit("t")
-        queue.backup(tmp_path / "backup")
-    old.close()
-    new = start_restored_cluster(make_cluster, tmp_path / "backup")
-    with new.connection(new.leader().id) as connection, pytest.raises(Fault, match="session") as caught:
-        connection.call("Submit", "5e" * 16, 2, 2, '{"task":"t"}')
-    assert caught.value.name == "session_expired"
 
 
 @pytest.mark.thorough
@@ -170,51 +166,48 @@ def test_killed_backup_does_not_create_target_file(make_cluster: MakeCluster, tm
 
 @pytest.mark.thorough
 def test_all_nodes_must_restore_same_backup(
-    make_cluster: MakeCluster, ports: PortAllocator, tmp_path: Path, run_node: RunNode
+    backups: tuple[Path, Path, str], ports: PortAllocator, tmp_path: Path, run_node: RunNode
 ) -> None:
     """Each node restores its own copy. A node that is killed before bootstrap completes starts from scratch."""
-    old = make_cluster(1)
-    with JobQueue(old.config.path) as queue:
-        job = queue.submit("t").id
-        queue.backup(tmp_path / "one")
-        queue.submit("t")
-        queue.backup(tmp_path / "other")
+    one, other, job = backups
     taken = ports.take(2)
     configs = {id: write_config(tmp_path / str(id), taken) for id in (1, 2)}
-    first = run_node(configs[1], "--new", "--from", str(tmp_path / "one"))
+    first = run_node(configs[1], "--new", "--from", str(one))
     with closing(Connection(*configs[1].addresses()[1])) as calls:
         eventually(lambda: calls.connect() is None)  # n1 has restored its copy and is waiting for n2
     assert list(configs[1].folders.data.glob("*.new"))
     first.close()
     assert not configs[1].raft_file(1).exists()
-    first = run_node(configs[1], "--new", "--from", str(tmp_path / "one"))
+    first = run_node(configs[1], "--new", "--from", str(one))
     assert first.process.stdout is not None
     assert "is waiting for n2" in first.process.stdout.readline()
-    for words in (["--from", str(tmp_path / "other")], []):
-        status, errors = run_node(configs[2], "--new", *words, id=2).wait_for_status_and_errors()
+    for words in (["--from", str(other)], []):
+        status, errors = fail_to_start(configs[2], "--new", *words, id=2)
         assert (status, "n1 was started with a different backup" in errors) == (EXIT_REJECTED, True), errors
-    run_node(configs[2], "--new", "--from", str(tmp_path / "one"), id=2).wait_until_serving()
+    run_node(configs[2], "--new", "--from", str(one), id=2).wait_until_serving()
     with JobQueue(configs[1].path) as queue:
         assert [each["id"] for each in queue.list()["jobs"]] == [job]
 
 
 @pytest.mark.thorough
-def test_new_once_with_backup_works_for_first_start_and_restart(
-    make_cluster: MakeCluster, ports: PortAllocator, tmp_path: Path, run_node: RunNode
+def test_new_once_with_backup_expires_sessions_and_works_for_restart(
+    backups: tuple[Path, Path, str], ports: PortAllocator, tmp_path: Path, run_node: RunNode
 ) -> None:
     """A service unit uses the same command for every start."""
-    backup = tmp_path / "orders.backup"
-    with JobQueue(make_cluster(1).config.path) as queue:
-        queue.backup(backup)
-    config = write_config(tmp_path / "new", ports.take(1))
-    for _ in range(2):
-        node = run_node(config, "--new-once", "--from", str(backup)).wait_until_serving()
-        assert node.stop() == 0
+    backup, _, _ = backups
+    config = write_config(tmp_path, ports.take(1))
+    node = run_node(config, "--new-once", "--from", str(backup)).wait_until_leader()
+    with pytest.raises(Fault, match="session") as caught:
+        node.call("Submit", "5e" * 16, 2, 2, '{"task":"t"}')
+    assert caught.value.name == "session_expired"
+    assert node.stop() == 0
+    assert run_node(config, "--new-once", "--from", str(backup)).wait_until_serving().stop() == 0
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("words", [["--from", "b"], ["--from", "b", "--join", "127.0.0.1:1"]])
-def test_from_option_requires_new(ports: PortAllocator, tmp_path: Path, words: list[str], run_node: RunNode) -> None:
-    status, errors = run_node(write_config(tmp_path, ports.take(1)), *words).wait_for_status_and_errors()
-    assert status == EXIT_REJECTED
-    assert "it requires --new" in errors
+def test_from_option_requires_new(ports: PortAllocator, tmp_path: Path) -> None:
+    config = write_config(tmp_path, ports.take(1))
+    for words in (["--from", "b"], ["--from", "b", "--join", str(config.node(1))]):
+        status, errors = fail_to_start(config, *words)
+        assert status == EXIT_REJECTED
+        assert "it requires --new" in errors

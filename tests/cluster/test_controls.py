@@ -28,16 +28,15 @@ pytestmark = pytest.mark.thorough
 
 
 def test_controls_kill_and_restart_node(make_cluster: MakeCluster) -> None:
-    cluster = make_cluster(3)
-    follower = cluster.followers(cluster.leader().id)[0]
+    cluster = make_cluster(2)
     with closing(NodeProcessControls(cluster.supervisor)) as controls:
-        assert controls.can_perform_operation("kill", follower) == (True, "")
-        assert controls.can_perform_operation("restart", follower) == (False, f"n{follower} is already running")
-        controls.perform_node_operation("kill", follower)
-        assert controls.can_perform_operation("kill", follower) == (False, f"n{follower} is not running")
-        controls.perform_node_operation("restart", follower)
-        assert cluster.supervisor.wait_ready(follower, 20)
-        assert controls.event_log_path(follower).exists()
+        assert controls.can_perform_operation("kill", 2) == (True, "")
+        assert controls.can_perform_operation("restart", 2) == (False, "n2 is already running")
+        controls.perform_node_operation("kill", 2)
+        assert controls.can_perform_operation("kill", 2) == (False, "n2 is not running")
+        controls.perform_node_operation("restart", 2)
+        assert cluster.supervisor.wait_ready(2, 20)
+        assert controls.event_log_path(2).exists()
 
 
 @pytest.mark.skipif(sys.platform == "win32", reason="Windows cannot pause a process")
@@ -79,23 +78,14 @@ def test_attached_controls_offer_changes_only_with_faults_and_never_act_on_proce
             assert controls.can_perform_operation(action, 1) == (False, "this window did not start the nodes")
 
 
-def test_attached_controls_submit_a_job_and_isolate_the_leader(make_cluster: MakeCluster) -> None:
+def test_attached_controls_submit_a_job_and_isolate_the_leader_which_steps_down(make_cluster: MakeCluster) -> None:
     cluster = make_cluster(3, allow_faults=True)
     cluster.leader()
     with JobQueue(cluster.config.path) as queue, closing(AttachedClusterControls(cluster.config)) as controls:
         controls.submit_sample_jobs()
         assert [job["task"] for job in queue.list()["jobs"]] == ["nap"]
         old = cluster.leader().id
-        controls.set_network_link_faults([(old, other) for other in cluster.followers(old)], cut=True)
-        assert cluster.leader(other_than=old).id != old
-
-
-def test_partitioned_leader_is_replaced_and_steps_down(make_cluster: MakeCluster) -> None:
-    cluster = make_cluster(3, allow_faults=True)
-    old = cluster.leader().id
-    others = [id for id in (1, 2, 3) if id != old]
-    with JobQueue(cluster.config.path) as queue, closing(NodeProcessControls(cluster.supervisor)) as controls:
-        assert controls.can_perform_operation("set_links", 0)[0]
+        others = cluster.followers(old)
         controls.set_network_link_faults([(old, other) for other in others], cut=True)
         new = cluster.leader(other_than=old)
         eventually(lambda: cluster.state(old)["role"] != "leader")
@@ -128,6 +118,7 @@ def test_link_delay_loss_and_one_way_cut_take_effect_and_heal(make_cluster: Make
     slow, lossy, unreachable, another = cluster.followers(leader)
     healthy = (leader, another)
     with closing(NodeProcessControls(cluster.supervisor)) as controls:
+        assert controls.can_perform_operation("set_links", 0)[0]
         controls.set_network_link_faults([(each, slow) for each in healthy], cut=False, delay_ms=150)
         controls.set_network_link_faults([(each, lossy) for each in healthy], cut=False, loss=50)
         controls.set_network_link_faults([(each, unreachable) for each in healthy], cut=True, one_way=True)

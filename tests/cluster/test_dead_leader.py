@@ -24,16 +24,7 @@ def fast_election_timeouts_s(cluster: Cluster) -> list[float]:
 
 
 @pytest.mark.thorough
-def test_killed_leader_triggers_fast_election(make_cluster: MakeCluster) -> None:
-    cluster = make_cluster(3, election_timeout_ms=ELECTION_TIMEOUT_MS)
-    leader = wait_for_agreed_leader(cluster)
-    cluster.kill(leader)
-    cluster.leader(other_than=leader)
-    assert max(eventually(lambda: fast_election_timeouts_s(cluster))) < ELECTION_TIMEOUT_MS[0] / 1_000
-
-
-@pytest.mark.thorough
-def test_paused_leader_does_not_trigger_fast_election(make_cluster: MakeCluster) -> None:
+def test_killed_leader_triggers_fast_election_but_paused_leader_does_not(make_cluster: MakeCluster) -> None:
     cluster = make_cluster(3, election_timeout_ms=ELECTION_TIMEOUT_MS)
     leader = wait_for_agreed_leader(cluster)
     cluster.supervisor.pause(leader)
@@ -42,6 +33,11 @@ def test_paused_leader_does_not_trigger_fast_election(make_cluster: MakeCluster)
     cluster.supervisor.resume(leader)
     cluster.wait_until_caught_up()
     assert fast_election_timeouts_s(cluster) == []
+
+    leader = wait_for_agreed_leader(cluster)
+    cluster.kill(leader)
+    cluster.leader(other_than=leader)
+    assert max(eventually(lambda: fast_election_timeouts_s(cluster))) < ELECTION_TIMEOUT_MS[0] / 1_000
 
 
 @pytest.mark.thorough

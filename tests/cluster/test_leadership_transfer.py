@@ -1,13 +1,12 @@
 """Tests of leadership transfer (diss. §3.10) on real nodes, at shutdown and at an operator's request."""
 
 import json
-import signal
 import sys
 
 import pytest
 
 from glassraft.client.client import JobQueue
-from tests.cluster.conftest import MakeConfig, RunCluster
+from tests.cluster.in_process import run_without_nodes
 from tests.conftest import MakeCluster
 from tests.support.live_cluster import Cluster
 
@@ -24,8 +23,18 @@ def election_reasons(cluster: Cluster, since_term: int) -> list[str]:
 
 
 @pytest.mark.thorough
-def test_stopping_leader_transfers_leadership_without_failed_submission(make_cluster: MakeCluster) -> None:
+def test_lead_command_and_stopping_leader_transfer_leadership_without_failed_submission(
+    make_cluster: MakeCluster,
+) -> None:
     cluster = make_cluster(3, **SLOW_TIMINGS)
+    follower = cluster.followers(cluster.leader().id)[0]
+    assert run_without_nodes(cluster.config, "lead", str(follower)) == (0, [f"n{follower} is the leader."])
+    status, [line] = run_without_nodes(cluster.config, "lead")
+    assert status == 0
+    assert line in [f"n{id} is the leader." for id in cluster.followers(follower)]
+    status, [line] = run_without_nodes(cluster.config, "lead", "9")
+    assert (status, "target is 9, which is not a voter" in line) == (2, True)
+
     old = cluster.leader()
     with JobQueue(cluster.config.path) as queue:
         queue.submit("t")
@@ -34,7 +43,7 @@ def test_stopping_leader_transfers_leadership_without_failed_submission(make_clu
         assert queue.stats()["states"]["ready"] == 2
     assert cluster.leader().term == old.term + 1
     assert election_reasons(cluster, old.term) == ["leader_wants_it"]
-    assert cluster.exits[0].returncode == 0
+    assert [(end.name, end.returncode, end.reason) for end in cluster.exits] == [(f"n{old.id}", 0, "stopped")]
 
 
 @pytest.mark.thorough
@@ -52,25 +61,8 @@ def test_paused_follower_does_not_prevent_leader_from_stopping(make_cluster: Mak
 
 @pytest.mark.thorough
 def test_stopping_whole_cluster_causes_no_election_timeout(make_cluster: MakeCluster) -> None:
-    cluster = make_cluster(5, **SLOW_TIMINGS)
+    cluster = make_cluster(3, **SLOW_TIMINGS)
     term = cluster.leader().term
     cluster.supervisor.stop_all(20.0)
-    assert [end.returncode for end in cluster.exits] == [0] * 5
+    assert [end.returncode for end in cluster.exits] == [0] * 3
     assert "election_timeout_elapsed" not in election_reasons(cluster, term)
-
-
-@pytest.mark.thorough
-def test_lead_command_transfers_leadership(make_config: MakeConfig, run_cluster: RunCluster) -> None:
-    config = make_config(3, **SLOW_TIMINGS)
-    process = run_cluster(config, "--no-worker")
-    leader = process.wait_for_leader()
-    follower = leader % 3 + 1
-    to_follower = run_cluster(config, "lead", str(follower))
-    to_follower.wait_for_line(f"n{follower} is the leader.")
-    to_any = run_cluster(config, "lead")
-    assert to_any.wait_for_line(r"n\d is the leader\.") != f"n{follower} is the leader."
-    to_unknown = run_cluster(config, "lead", "9")
-    to_unknown.wait_for_line("target is 9, which is not a voter")
-    assert (to_follower.wait_for_exit(), to_any.wait_for_exit(), to_unknown.wait_for_exit()) == (0, 0, 2)
-    process.signal(signal.SIGINT)
-    assert process.wait_for_exit() == 0

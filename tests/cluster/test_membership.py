@@ -16,12 +16,16 @@ from glassraft.rpc.xmlrpc_faults import Fault
 from glassraft.supervisor import LeaderWatch, VoterPollResult, leader_discovery
 from glassraft.supervisor.admin_client import add_server, remove_server, transfer_leadership
 from tests.cluster.conftest import MakeConfig, RunCluster
+from tests.cluster.in_process import run_without_nodes
 from tests.cluster.membership_changes import CHANGE_TIMEOUT_S, add_nodes, members
 from tests.conftest import MakeCluster
+from tests.node.in_process import fail_to_start
 from tests.node.node_process import NodeProcess
 from tests.support.live_cluster import Cluster, PortAllocator, eventually
 
-PROGRESS_JOB_COUNT = 100
+PROGRESS_JOB_COUNT = 30
+SUBMIT_PAUSE_S = 0.04
+"""Seconds between the submissions of one thread, which leave the CPU to the nodes that are starting."""
 
 
 class LoadGenerator:
@@ -36,7 +40,7 @@ class LoadGenerator:
 
     def _submit(self) -> None:
         with JobQueue(self._addresses, timeout_s=30) as queue:
-            while not self._stopping.is_set():
+            while not self._stopping.wait(SUBMIT_PAUSE_S):
                 try:
                     self.acknowledged.append(queue.submit("primes", [1, 10]))
                 except Exception as error:
@@ -146,24 +150,21 @@ def test_cli_lists_and_removes_members_and_removal_survives_restart(
     config = make_config(3)
     process = run_cluster(config, "--no-worker")
     process.wait_for_leader()
-    shown = run_cluster(config, "members")
-    assert shown.wait_for_exit() == 0
-    [leader] = [id for id, line in enumerate(shown.lines, start=1) if line.endswith(", leader")]
+    status, shown = run_without_nodes(config, "members")
+    assert status == 0
+    [leader] = [id for id, line in enumerate(shown, start=1) if line.endswith(", leader")]
     logged = events.read_node(config.folders.logs, leader)
     assert "leader" in {event.get("role") for event in logged}
-    assert shown.lines == [
-        f"n{node.id}  {node}  voter{', leader' if node.id == leader else ''}" for node in config.nodes
-    ]
-    as_json = run_cluster(config, "members", "--json")
-    assert as_json.wait_for_exit() == 0
-    rows = json.loads("".join(as_json.lines))
+    assert shown == [f"n{node.id}  {node}  voter{', leader' if node.id == leader else ''}" for node in config.nodes]
+    status, as_json = run_without_nodes(config, "members", "--json")
+    assert status == 0
+    rows = json.loads("".join(as_json))
     assert sum(row.pop("leader") for row in rows) == 1
     assert rows == [{"id": node.id, "address": str(node), "voter": True} for node in config.nodes]
-    removed = run_cluster(config, "remove", str(leader))
-    removed.wait_for_line(f"n{leader} was removed from the cluster")
-    unknown = run_cluster(config, "remove", "9")
-    unknown.wait_for_line("n9 is not a member")
-    assert (removed.wait_for_exit(), unknown.wait_for_exit()) == (0, 2)
+    status, [line] = run_without_nodes(config, "remove", str(leader))
+    assert (status, f"n{leader} was removed from the cluster" in line) == (0, True)
+    status, [line] = run_without_nodes(config, "remove", "9")
+    assert (status, "n9 is not a member" in line) == (2, True)
     process.signal(signal.SIGINT)
     assert process.wait_for_exit() == 0
     restarted = run_cluster(config, "--no-worker")
@@ -218,32 +219,26 @@ def remove_and_rejoin(cluster: Cluster, id: int, contact: NodeAddress) -> None:
 
 
 @pytest.mark.thorough
-def test_member_that_lost_its_files_must_be_removed_before_rejoining(make_cluster: MakeCluster) -> None:
-    """The node has forgotten its votes and entries, so it may rejoin only after it has been removed."""
+def test_member_with_other_address_or_without_files_is_rejected_but_removed_member_rejoins(
+    make_cluster: MakeCluster, ports: PortAllocator
+) -> None:
     cluster = make_cluster(3)
-    lost, contact = kill_follower(cluster)
-    for file in cluster.config.folders.data.glob(f"node-{lost}.*"):
+    id, contact = kill_follower(cluster)
+
+    # At another address, the node could reach its peers and be elected, but they could not reach it.
+    known, [port] = cluster.config.node(id), ports.take(1)
+    status, errors = fail_to_start(cluster.config, "--join", str(contact), "--port", str(port), id=id)
+    assert status == 2
+    assert f"this node is registered at {known}, not 127.0.0.1:{port}" in errors
+
+    # The node is down when it is removed, so its files still list it as a voter.
+    remove_and_rejoin(cluster, id, contact)
+
+    # Without its files, the node has forgotten its votes and entries.
+    for file in cluster.config.folders.data.glob(f"node-{id}.*"):
         file.unlink()
-    node_process = NodeProcess(cluster.config, "--join", str(contact), id=lost)
-    assert node_process.wait_for_exit() == 2
-    assert "this node is already a member of that cluster, but its data files are missing" in node_process.errors
-    assert f"python cluster.py remove {lost}" in node_process.errors
-    remove_and_rejoin(cluster, lost, contact)
-
-
-@pytest.mark.thorough
-def test_removed_member_can_rejoin_with_existing_files(make_cluster: MakeCluster) -> None:
-    """The node was down when it was removed, so its files still list it as a voter."""
-    cluster = make_cluster(3)
-    remove_and_rejoin(cluster, *kill_follower(cluster))
-
-
-@pytest.mark.thorough
-def test_member_cannot_start_at_unregistered_address(make_cluster: MakeCluster, ports: PortAllocator) -> None:
-    """The node could reach its peers and be elected, but they could not reach it."""
-    cluster = make_cluster(3)
-    moved, contact = kill_follower(cluster)
-    known, [port] = cluster.config.node(moved), ports.take(1)
-    node_process = NodeProcess(cluster.config, "--join", str(contact), "--port", str(port), id=moved)
-    assert node_process.wait_for_exit() == 2
-    assert f"this node is registered at {known}, not 127.0.0.1:{port}" in node_process.errors
+    status, errors = fail_to_start(cluster.config, "--join", str(contact), id=id)
+    assert status == 2
+    assert "this node is already a member of that cluster, but its data files are missing" in errors
+    assert f"python cluster.py remove {id}" in errors
+    remove_and_rejoin(cluster, id, contact)

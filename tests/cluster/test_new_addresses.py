@@ -11,6 +11,7 @@ from glassraft.events.reader import read_node
 from glassraft.rpc.leader_client import LeaderClient
 from glassraft.supervisor.admin_client import remove_server, transfer_leadership
 from tests.cluster.conftest import MakeConfig, RunCluster
+from tests.cluster.in_process import run_without_nodes
 from tests.cluster.log_limits import SHORT_LOG_LIMITS
 from tests.cluster.membership_changes import CHANGE_TIMEOUT_S, add_nodes
 from tests.cluster.moved_nodes import start_moved_node
@@ -91,7 +92,7 @@ def test_local_cluster_moves_to_other_ports_with_one_damaged_node(
     assert capsys.readouterr().out == exported
     first.config.raft_file(leader).write_bytes(b"damaged" * 1_000)
     new = make_config(3)
-    refused = run_cluster(new, "--no-worker")
-    assert (refused.wait_for_exit(), "start once with --new-addresses" in refused.lines[-1]) == (2, True)
+    status, lines = run_without_nodes(new, "--no-worker")
+    assert (status, "start once with --new-addresses" in lines[-1]) == (2, True)
     run_cluster(new, "--no-worker", "--new-addresses").wait_for_line(f"n{leader}: the repair is complete")
     assert list_job_ids(new) == jobs

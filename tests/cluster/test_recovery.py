@@ -20,6 +20,7 @@ from glassraft.storage.repair import open_and_repair
 from glassraft.storage.snapshot_file import SnapshotPaths
 from tests.conftest import MakeCluster
 from tests.node.conftest import RunNode
+from tests.node.in_process import fail_to_start
 from tests.node.node_process import NodeProcess
 from tests.storage.samples import IDENTITY, submit_entries
 from tests.support.live_cluster import PortAllocator, eventually, write_config
@@ -27,9 +28,9 @@ from tests.support.live_cluster import PortAllocator, eventually, write_config
 EXIT_REJECTED = 2
 
 
-def recovery_error(run_node: RunNode, config: Config, id: int, lost: str) -> str:
+def recovery_error(config: Config, id: int, lost: str) -> str:
     """Run `--recover`, assert that it is rejected, and return the error output."""
-    status, errors = run_node(config, "--recover", lost, id=id).wait_for_status_and_errors()
+    status, errors = fail_to_start(config, "--recover", lost, id=id)
     assert status == EXIT_REJECTED
     return errors
 
@@ -51,13 +52,13 @@ def test_last_survivor_recovers_and_old_node_must_rejoin(make_cluster: MakeClust
         jobs = [job.id for job in queue.submit_many([("t", [n]) for n in range(20)])]
         [taken] = queue.take("w", ["default"], 1, lease=600)
     last = cluster.wait_until_caught_up()[2]["last_log_index"]
-    assert "stop that node first" in recovery_error(run_node, config, 2, "1,3")
+    assert "stop that node first" in recovery_error(config, 2, "1,3")
     for id in (1, 2, 3):
         cluster.kill(id)
-    assert "2 of 3 nodes remain, which is a majority" in recovery_error(run_node, config, 2, "3")
-    assert "the voters of n2's cluster are n1, n2, n3" in recovery_error(run_node, config, 2, "1,4")
+    assert "2 of 3 nodes remain, which is a majority" in recovery_error(config, 2, "3")
+    assert "the voters of n2's cluster are n1, n2, n3" in recovery_error(config, 2, "1,4")
     cluster.restart(1)
-    assert "n1 is not lost: a process responds" in recovery_error(run_node, config, 2, "1,3")
+    assert "n1 is not lost: a process responds" in recovery_error(config, 2, "1,3")
     cluster.kill(1)
 
     survivor = run_node(config, "--recover", "1,3", id=2)
@@ -74,7 +75,7 @@ def test_last_survivor_recovers_and_old_node_must_rejoin(make_cluster: MakeClust
     old_node = run_node(config, id=1).wait_until_serving()
     status, errors = old_node.wait_for_status_and_errors()
     assert (status, f"--join {config.node(2)}" in errors) == (EXIT_REJECTED, True)
-    assert "is retired" in run_node(config, id=1).wait_for_status_and_errors()[1]
+    assert "is retired" in fail_to_start(config, id=1)[1]
     for file in config.folders.data.glob("node-1.*"):
         file.unlink()
     joined = run_node(config, "--join", str(config.node(2)), id=1).wait_until_serving()
@@ -95,11 +96,9 @@ def test_only_most_up_to_date_survivor_can_recover(make_cluster: MakeCluster, ru
         cluster.wait_until_caught_up()
     cluster.kill(3)
     cluster.kill(4)
-    assert f"n1 at {cluster.config.node(1)} has a more up-to-date log" in recovery_error(
-        run_node, cluster.config, 2, "3,4"
-    )
+    assert f"n1 at {cluster.config.node(1)} has a more up-to-date log" in recovery_error(cluster.config, 2, "3,4")
     cluster.kill(1)
-    assert "n2 at" in recovery_error(run_node, cluster.config, 1, "3,4")  # n2 is down and may be more up to date
+    assert "n2 at" in recovery_error(cluster.config, 1, "3,4")  # n2 is down and may be more up to date
     other = run_node(cluster.config, id=2).wait_until_serving()
     survivor = run_node(cluster.config, "--recover", "3,4", id=1)
     assert "n1 continues as a new cluster without n3 and n4" in first_line(survivor)

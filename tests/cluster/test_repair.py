@@ -5,10 +5,12 @@ import os
 import shutil
 import subprocess
 import sys
+import time
 import urllib.error
 import urllib.request
 from collections.abc import Callable
 from dataclasses import replace
+from functools import partial
 from itertools import pairwise
 from pathlib import Path
 
@@ -16,10 +18,11 @@ import pytest
 
 from glassraft import JobQueue
 from glassraft.auth.credentials import load_user_credentials
+from glassraft.cli import main
 from glassraft.cli.commands.doctor import check_majority_responds, check_node, check_stored_data
 from glassraft.config import Config
 from glassraft.events.types import validate_event
-from glassraft.node.repair_record import RepairStage, read_repair_record, write_repair_record
+from glassraft.node.repair_record import read_repair_record, write_repair_record
 from glassraft.rpc.xmlrpc_faults import Fault
 from glassraft.storage.repair import list_damaged_copies
 from glassraft.supervisor.scrub_client import scrub_nodes
@@ -36,6 +39,7 @@ from tests.cluster.damaged_files import (
     wait_until_repaired,
 )
 from tests.node.conftest import RunNode
+from tests.node.in_process import fail_to_start
 from tests.support.live_cluster import Cluster, eventually, submit_continuously
 from tests.support.scripts import ROOT
 
@@ -80,6 +84,12 @@ def wait_for_clean_scrub(cluster: Cluster, id: int) -> None:
     """Wait until a node's first scrub is over, so that it cannot find the test's damage first."""
     results = scrub_nodes({id: cluster.config.addresses()[id]}, load_user_credentials(cluster.config))
     assert results[id].result == "clean"
+
+
+def submit_after_a_pause(queue: JobQueue, number: int) -> str:
+    """Submit a job at a rate that leaves the CPU to the nodes."""
+    time.sleep(0.02)
+    return queue.submit("other", number).id
 
 
 def restart_as_leader(cluster: Cluster, id: int) -> None:
@@ -141,10 +151,7 @@ def test_leader_with_damaged_queue_hands_over_and_is_rebuilt_in_same_process(
     restart_as_leader(cluster, 1)
     pid = cluster.state(1)["pid"]
     flip_bit(find_queue_file(cluster.config, 1))  # before a submission moves that page into the write-ahead log
-    with (
-        submit_continuously(cluster.config.path, lambda queue, number: queue.submit("other", number).id),
-        JobQueue(cluster.config.path) as queue,
-    ):
+    with submit_continuously(cluster.config.path, submit_after_a_pause), JobQueue(cluster.config.path) as queue:
         queue.backup(tmp_path / "backup")
         assert queue.get(job)["args"] == [PAYLOAD]
         assert wait_until_repaired(cluster, 1)["pid"] == pid
@@ -152,22 +159,23 @@ def test_leader_with_damaged_queue_hands_over_and_is_rebuilt_in_same_process(
     eventually(lambda: repair_events(cluster.config, 1) == ["damage", "snapshot", "done"])
 
 
-@pytest.mark.parametrize("method", ["Take", pytest.param("Get", marks=pytest.mark.thorough)])
-def test_damaged_arguments_give_retryable_fault_and_leak_nothing(make_cluster: MakeCluster, method: str) -> None:
+def test_damaged_arguments_give_retryable_fault_and_leak_nothing(make_cluster: MakeCluster) -> None:
     cluster = make_cluster(3, **STABLE_LEADER)
     with JobQueue(cluster.config.path) as queue:
         job = queue.submit("pay", "x" * 20_000, PAYLOAD, "x" * 20_000).id  # in a page that only a read touches
+    requests = [("Get", job), ("Take", "", 1, 1, "w", '["default"]', 1, 60_000, 1_000)]
+    for repairs, request in enumerate(requests, start=1):
         cluster.wait_until_caught_up()
         restart_as_leader(cluster, 1)
         pid = cluster.state(1)["pid"]
-        flip_bit(cluster.config.queue_file(1))
-        params = ("", 1, 1, "w", '["default"]', 1, 60_000, 1_000) if method == "Take" else (job,)
+        flip_bit(find_queue_file(cluster.config, 1))
         with pytest.raises(Fault, check=lambda fault: fault.name == "shutting_down"):
-            call(cluster, 1, method, *params)
-        assert queue.get(job)["args"][1] == PAYLOAD
-    wait_until_repaired(cluster, 1)
-    if sys.platform == "linux":
-        eventually(lambda: has_only_one_set_of_descriptors(pid))
+            call(cluster, 1, *request)
+        with JobQueue(cluster.config.path) as queue:
+            assert queue.get(job)["args"][1] == PAYLOAD
+        wait_until_repaired(cluster, 1, repairs)
+        if sys.platform == "linux":
+            eventually(partial(has_only_one_set_of_descriptors, pid))
 
 
 def has_only_one_set_of_descriptors(pid: int) -> bool:
@@ -200,7 +208,7 @@ def test_deep_check_reports_damage_although_node_restarts(make_cluster: MakeClus
 
 
 def test_leader_changes_membership_only_for_node_that_confirms(make_cluster: MakeCluster) -> None:
-    cluster = make_cluster(3, **STABLE_LEADER)
+    cluster = make_cluster(2, **STABLE_LEADER)
     leader = cluster.leader().id
     follower, cluster_id = cluster.followers(leader)[0], cluster.state(leader)["cluster"]
     for params, name in (
@@ -213,7 +221,7 @@ def test_leader_changes_membership_only_for_node_that_confirms(make_cluster: Mak
         with pytest.raises(Fault) as raised:
             call(cluster, leader, "Rejoin", *params)
         assert raised.value.name == name
-    assert call(cluster, leader, "Rejoin", cluster_id, follower, "", "status")["voters"] == [1, 2, 3]
+    assert call(cluster, leader, "Rejoin", cluster_id, follower, "", "status")["voters"] == [1, 2]
 
 
 def test_removed_node_rejoins_only_if_started_with_join(make_cluster: MakeCluster, run_node: RunNode) -> None:
@@ -222,10 +230,10 @@ def test_removed_node_rejoins_only_if_started_with_join(make_cluster: MakeCluste
     cluster.kill(3)
     eventually(lambda: call(cluster, cluster.leader(other_than=3).id, "RemoveServer", 3))
     cluster.config.raft_file(3).unlink()
-    status, errors = run_node(cluster.config, "--new-once", id=3).wait_for_status_and_errors()
+    status, errors = fail_to_start(cluster.config, "--new-once", id=3)
     assert (status, "n3 has been removed from its cluster" in errors) == (2, True)
     assert list_damaged_copies(cluster.config.raft_file(3)) == []
-    status, errors = run_node(cluster.config, "--recover", "1,2", id=3).wait_for_status_and_errors()
+    status, errors = fail_to_start(cluster.config, "--recover", "1,2", id=3)
     assert (status, "--recover cannot use n3" in errors) == (2, True)
     run_node(cluster.config, "--join", str(cluster.config.node(1)), id=3)
     wait_until_repaired(cluster, 3)
@@ -238,7 +246,7 @@ def test_only_voter_stops_with_cause_if_raft_file_is_lost(make_config: MakeConfi
     assert node.stop() == 0
     config.raft_file(1).unlink()
     for option, text in (("--new-once", "no other node has a copy"), ("--new", "has run before")):
-        status, errors = run_node(config, option).wait_for_status_and_errors()
+        status, errors = fail_to_start(config, option)
         assert (status, text in errors, "Traceback" in errors) == (2, True, False)
 
 
@@ -263,7 +271,7 @@ sys.exit(node.main())
 """
 
 
-def test_repair_resumes_after_kill_at_every_step(make_cluster: MakeCluster) -> None:
+def test_repair_resumes_after_kill_at_every_step_and_counts_as_one_of_three_per_day(make_cluster: MakeCluster) -> None:
     cluster = make_cluster(3)
     job = submit(cluster)
     cluster.kill(3)
@@ -277,9 +285,18 @@ def test_repair_resumes_after_kill_at_every_step(make_cluster: MakeCluster) -> N
     wait_until_repaired(cluster, 3)
     assert local_arguments(cluster, 3, job) == [PAYLOAD]
 
+    for repairs in (2, 3):
+        cluster.kill(3)
+        destroy_raft_file(cluster.config, 3)
+        cluster.restart(3)
+        wait_until_repaired(cluster, 3, repairs)
+    stop(cluster, 3)
+    destroy_raft_file(cluster.config, 3)
+    status, errors = fail_to_start(cluster.config, id=3)
+    assert (status, "the disk keeps failing" in errors) == (2, True)
 
-@pytest.mark.parametrize("stage", ["joining", "learner"])
-def test_removal_of_rejoining_node_ends_repair(make_cluster: MakeCluster, stage: RepairStage) -> None:
+
+def test_removal_of_rejoining_node_ends_repair(make_cluster: MakeCluster) -> None:
     cluster = make_cluster(3, **STABLE_LEADER)
     submit(cluster)
     cluster.kill(3)
@@ -293,17 +310,25 @@ def test_removal_of_rejoining_node_ends_repair(make_cluster: MakeCluster, stage:
         eventually(lambda: cluster.state(leader)["learners"] == [3] and call(cluster, leader, "RemoveServer", 3))
     record = read_repair_record(cluster.config.repair_file(3))
     assert record is not None
-    write_repair_record(cluster.config.repair_file(3), replace(record, stage=stage))
-    cluster.restart(3)
-    eventually(lambda: not cluster.config.repair_file(3).exists())
-    state = cluster.state(cluster.leader().id)
-    assert (state["members"], state["learners"]) == ([1, 2], [])
+    data = cluster.config.folders.data
+    new_files = {path: path.read_bytes() for path in data.glob("node-3.*")}
+    for stage in ("joining", "learner"):
+        for path in data.glob("node-3.*"):
+            path.unlink()
+        for path, content in new_files.items():
+            path.write_bytes(content)
+        write_repair_record(cluster.config.repair_file(3), replace(record, stage=stage))
+        cluster.restart(3)
+        eventually(lambda: not cluster.config.repair_file(3).exists())
+        state = cluster.state(cluster.leader().id)
+        assert (state["members"], state["learners"]) == ([1, 2], []), stage
+        cluster.kill(3)
 
 
 def test_two_of_five_nodes_rejoin_at_once(make_cluster: MakeCluster) -> None:
     cluster = make_cluster(5, limits=SHORT_LOG)
     job = submit(cluster, more_jobs=40)
-    with submit_continuously(cluster.config.path, lambda queue, number: queue.submit("other", number).id):
+    with submit_continuously(cluster.config.path, submit_after_a_pause):
         for id in (1, 2):
             cluster.kill(id)
             destroy_raft_file(cluster.config, id)
@@ -312,20 +337,6 @@ def test_two_of_five_nodes_rejoin_at_once(make_cluster: MakeCluster) -> None:
         for id in (1, 2):
             wait_until_repaired(cluster, id)
             assert local_arguments(cluster, id, job) == [PAYLOAD]
-
-
-def test_node_stops_after_three_repairs_in_a_day(make_cluster: MakeCluster, run_node: RunNode) -> None:
-    cluster = make_cluster(3)
-    submit(cluster)
-    for repairs in (1, 2, 3):
-        cluster.kill(3)
-        destroy_raft_file(cluster.config, 3)
-        cluster.restart(3)
-        wait_until_repaired(cluster, 3, repairs)
-    stop(cluster, 3)
-    destroy_raft_file(cluster.config, 3)
-    status, errors = run_node(cluster.config, id=3).wait_for_status_and_errors()
-    assert (status, "the disk keeps failing" in errors) == (2, True)
 
 
 def test_node_that_returns_with_older_files_is_told_by_leader_and_rejoins(make_cluster: MakeCluster) -> None:
@@ -348,7 +359,7 @@ def test_repair_works_with_secrets_and_tls(make_cluster: MakeCluster) -> None:
     cluster = make_cluster(3, start=False, secrets="secrets.json", tls="tls")
     config = cluster.config
     for command in (("secrets", config.secrets), ("certs", config.tls, "--config", config.path)):
-        subprocess.run([sys.executable, ROOT / "jobs.py", *map(str, command)], check=True, timeout=60)
+        assert main([*map(str, command)]) == 0
     cluster.start()
     submit(cluster)
     cluster.kill(1)

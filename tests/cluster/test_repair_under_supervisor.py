@@ -11,15 +11,14 @@ from glassraft.supervisor.console_status_output import ClusterStatusPrinter
 from tests.cluster.cluster_process import LINE_TIMEOUT_S
 from tests.cluster.conftest import MakeConfig, RunCluster
 from tests.conftest import MakeCluster
+from tests.node.in_process import create_cluster_files
 
 pytestmark = [pytest.mark.thorough, pytest.mark.skipif(sys.platform != "linux", reason="looks for processes in /proc")]
 
 
 def test_repair_is_printed_and_happens_in_one_process(make_config: MakeConfig, run_cluster: RunCluster) -> None:
     config = make_config(3)
-    first_run = run_cluster(config, "--no-worker")
-    first_run.wait_for_leader()
-    first_run.stop()
+    create_cluster_files(config, 1, 2, 3)
     config.raft_file(2).write_bytes(bytes(8192))
 
     process = run_cluster(config, "--no-worker")

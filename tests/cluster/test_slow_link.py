@@ -10,6 +10,7 @@ from glassraft import JobQueue
 from glassraft.events.reader import read_node
 from glassraft.supervisor.leader_discovery import wait_for_leader
 from tests.cluster.moved_nodes import start_moved_node
+from tests.node.in_process import create_cluster_files
 from tests.support.live_cluster import ELECTION_WAIT_S, eventually, write_config
 
 pytestmark = pytest.mark.thorough
@@ -53,12 +54,10 @@ class SlowLink:
                 writer.write(data)
 
 
-def test_large_submission_is_acknowledged_and_sent_once_without_an_election(make_cluster, run_node, ports):
+def test_large_submission_is_acknowledged_and_sent_once_without_an_election(make_config, run_node, ports):
     """The entry travels for longer than the election timeout, a client's attempt and the timeout of a proposal."""
-    cluster = make_cluster(3)
-    cluster.wait_until_caught_up()
-    cluster.close()
-    config = cluster.config
+    config = make_config(3)
+    create_cluster_files(config, 1, 2, 3)
     relay_ports = dict(zip(config.members(), ports.take(3), strict=True))
     with closing(SlowLink({port: config.node(id).port for id, port in relay_ports.items()})) as link:
         nodes = {}

@@ -2,7 +2,6 @@
 
 import json
 import xmlrpc.client
-from typing import Any
 
 import pytest
 
@@ -155,21 +154,19 @@ def call_transfer_and_link_methods(client: StdlibClient) -> None:
         client.call("HoldSubmission", response["term"], 1, True)
 
 
-@pytest.mark.parametrize(
-    ("method", "params", "fault"),
-    [
-        ("Nonsense", (), "unknown_method"),
-        ("Get", ("no id", False), "bad_argument"),
-        ("Submit", ("", 1, 1, '{"task": 5}'), "bad_argument"),
-        ("Submit", ("", 1), "bad_argument"),
-        ("Ping", ("too", "many"), "bad_argument"),
-    ],
-)
-def test_invalid_call_returns_expected_fault_code(
-    make_cluster: MakeCluster, method: str, params: tuple[Any, ...], fault: str
-) -> None:
+INVALID_CALLS = [
+    ("Nonsense", (), "unknown_method"),
+    ("Get", ("no id", False), "bad_argument"),
+    ("Submit", ("", 1, 1, '{"task": 5}'), "bad_argument"),
+    ("Submit", ("", 1), "bad_argument"),
+    ("Ping", ("too", "many"), "bad_argument"),
+]
+
+
+def test_invalid_call_returns_expected_fault_code(make_cluster: MakeCluster) -> None:
     with StdlibClient(make_cluster(1)) as client:
-        with pytest.raises(xmlrpc.client.Fault) as caught:
-            client.call(method, *params)
-        assert caught.value.faultCode == Fault.named(fault, "").code
-        assert client.call("Ping")["id"] == 1
+        for method, params, fault in INVALID_CALLS:
+            with pytest.raises(xmlrpc.client.Fault) as caught:
+                client.call(method, *params)
+            assert caught.value.faultCode == Fault.named(fault, "").code, (method, params)
+            assert client.call("Ping")["id"] == 1

@@ -15,6 +15,8 @@ from glassraft.lab.loading import REFERENCE_PATH, SNAPSHOT_REFERENCE_PATH
 from glassraft.rpc.leader_client import LeaderClient
 from glassraft.supervisor import fetch_node_status, wait_for_leader
 from glassraft.supervisor.admin_client import add_server, remove_server, transfer_leadership
+from tests.cluster.in_process import run_without_nodes
+from tests.node.in_process import fail_to_start
 from tests.support.live_cluster import eventually, write_config
 
 pytestmark = pytest.mark.thorough
@@ -93,7 +95,7 @@ def test_jobs_survive_adding_snapshots_installing_one_and_killing_all_nodes(make
         kill(nodes)
 
     raft.write_text(REFERENCE, "utf-8")
-    status, errors = run_node(config, "--raft", str(raft), id=3).wait_for_status_and_errors()
+    status, errors = fail_to_start(config, "--raft", str(raft), id=3)
     assert (status, "needs `class Raft(SnapshotNode)`" in errors, "Traceback" in errors) == (2, True, False)
 
 
@@ -147,14 +149,14 @@ def test_solution_without_persist_serves_jobs_and_refuses_what_figure_2_lacks(ma
             request()
     client.close()
 
-    joining = run_node(config, "--join", str(config.node(1)), "--port", str(port), id=2)
-    assert "runs a Raft from the lab" in joining.wait_for_status_and_errors()[1]
+    _, errors = fail_to_start(config, "--join", str(config.node(1)), "--port", str(port), id=2)
+    assert "runs a Raft from the lab" in errors
     assert not config.raft_files()
 
 
 @pytest.mark.parametrize("option", ["--join", "--recover", "--from"])
-def test_option_beyond_figure_2_is_refused(make_config, run_node, raft, option):
-    status, errors = run_node(make_config(1), "--raft", str(raft), option, "1").wait_for_status_and_errors()
+def test_option_beyond_figure_2_is_refused(make_config, raft, option):
+    status, errors = fail_to_start(make_config(1), "--raft", str(raft), option, "1")
     assert status == 2
     assert f"omit {option}" in errors
 
@@ -165,7 +167,7 @@ def test_the_two_rafts_do_not_bootstrap_together(make_config, run_node, raft, is
     first, second = [(), ("--raft", str(raft))][:: -1 if is_student_first else 1]
     waiting = run_node(config, "--new", *first, id=1)
     eventually(lambda: waiting.call("Founders"))
-    status, errors = run_node(config, "--new", *second, id=2).wait_for_status_and_errors()
+    status, errors = fail_to_start(config, "--new", *second, id=2)
     assert status == 2
     assert "cannot form a cluster" in errors
     assert not config.raft_files()
@@ -176,10 +178,10 @@ def test_neither_raft_touches_the_files_of_the_other(make_config, run_cluster, r
     config = make_config(1)
     lab = config.with_student_raft(raft)
     production = run_node(config, "--new").wait_until_leader()
-    blocked = run_cluster(config, "--raft", str(raft), "--fresh")
-    assert blocked.wait_for_exit() == 2
-    assert "in use" in blocked.lines[-1]
-    assert "--config FILE" in blocked.lines[-1]
+    status, lines = run_without_nodes(config, "--raft", str(raft), "--fresh")
+    assert status == 2
+    assert "in use" in lines[-1]
+    assert "--config FILE" in lines[-1]
     assert not lab.folders.data.exists()
     production.stop()
     real_files = read_files(config.folders.data)
@@ -187,25 +189,25 @@ def test_neither_raft_touches_the_files_of_the_other(make_config, run_cluster, r
     process = run_cluster(config, "--raft", str(raft), "--fresh", "--no-worker")
     process.wait_for_line(f"every client and worker of 127.0.0.1:{config.node(1).port} reaches this cluster")
     process.wait_for_leader()
-    blocked = run_cluster(config, "--fresh")
-    assert blocked.wait_for_exit() == 2
-    assert "in use" in blocked.lines[-1]
+    status, lines = run_without_nodes(config, "--fresh")
+    assert status == 2
+    assert "in use" in lines[-1]
     process.stop()
     assert read_files(config.folders.data) == real_files
     assert load(lab.derived_file()).folders == lab.folders
 
     pointed = write_config(raft.parent, [config.node(1).port], folders={"data": str(lab.folders.data)})
-    assert 'belongs to the cluster "the Raft in my_raft.py"' in run_node(pointed).wait_for_status_and_errors()[1]
+    assert 'belongs to the cluster "the Raft in my_raft.py"' in fail_to_start(pointed)[1]
     shutil.rmtree(lab.folders.data)
     shutil.copytree(config.folders.data, lab.folders.data)
-    assert 'belongs to the cluster "glassraft"' in run_node(config, "--raft", str(raft)).wait_for_status_and_errors()[1]
+    assert 'belongs to the cluster "glassraft"' in fail_to_start(config, "--raft", str(raft))[1]
 
 
 def test_damaged_file_is_reported_and_not_repaired(make_config, run_node, raft):
     config = make_config(1)
     run_node(config, "--raft", str(raft), "--new").wait_until_leader().stop()
     config.with_student_raft(raft).raft_file(1).write_bytes(b"damaged" * 1000)
-    status, errors = run_node(config, "--raft", str(raft)).wait_for_status_and_errors()
+    status, errors = fail_to_start(config, "--raft", str(raft))
     assert status == 2
     assert "damaged" in errors
     assert "--fresh" in errors

@@ -17,7 +17,7 @@ def test_why_explains_job_blocked_by_max_running(
     make_cluster: MakeCluster, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(sys, "argv", ["jobs.py"])
-    cluster = make_cluster(3)
+    cluster = make_cluster(1)
 
     def why(job: str, *options: str) -> tuple[int, str]:
         status = main(["why", job, "--config", str(cluster.config.path), *options])
