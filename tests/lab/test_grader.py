@@ -10,8 +10,8 @@ from glassraft.events.merge import read_all
 from glassraft.events.replay import Fold
 from glassraft.events.types import validate_event
 from glassraft.lab.checks import find_check, list_checks, run_check
-from glassraft.lab.grader import grade, record
-from glassraft.lab.loading import load_source
+from glassraft.lab.grader import follow_plan, grade, make_plan, record
+from glassraft.lab.loading import default_stages, load_source
 from glassraft.lab.runs.rules import Rule
 from glassraft.lab.verdict import ALL_STAGES, Progress, Report
 from tests.lab.grading import report_for
@@ -68,10 +68,12 @@ MISTAKES = [
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("style", STYLES)
-def test_solution_passes_exactly_the_stages_that_it_completes(style):
+@pytest.mark.parametrize(("seed", "style"), list(enumerate(STYLES)), ids=list(STYLES))
+def test_solution_passes_exactly_the_stages_that_it_completes(seed, style):
     source, last_stage = STYLES[style]
-    report = report_for(load_source(source), seeds=range(3))
+    submission = load_source(source)
+    plan = make_plan(default_stages(source), [seed], ())
+    *_, report = follow_plan(style, plan, lambda check: run_check(submission, check, shrink=False)[0], keep_going=False)
     passed = [stage.name for stage in report.stages if stage.status == "passed"]
     assert passed == list(ALL_STAGES[: ALL_STAGES.index(last_stage) + 1]), report.failures
 

@@ -1,4 +1,4 @@
-"""Tests that the handler tests accept every correct style of solution, and of what their failures show."""
+"""Tests of the handler tests and of what their failures show. test_grader.py runs them on every style of solution."""
 
 import re
 from pathlib import Path
@@ -12,8 +12,8 @@ from glassraft.lab.loading import load_source
 from glassraft.lab.report_text import WIDTH
 from glassraft.lab.verdict import ALL_STAGES
 from tests.lab.grading import failure_of
-from tests.lab.solution_styles import BASE, STYLES
-from tests.lab.variants import REFERENCE, load_variant
+from tests.lab.solution_styles import BASE
+from tests.lab.variants import REFERENCE, SNAPSHOT_REFERENCE, load_variant
 
 
 def test_ids_are_unique_and_stages_are_in_order() -> None:
@@ -24,12 +24,9 @@ def test_ids_are_unique_and_stages_are_in_order() -> None:
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("name", STYLES)
-def test_correct_solution_passes_the_direct_tests_of_its_stages(name: str) -> None:
-    source, last_stage = STYLES[name]
-    submission = load_source(source)
-    checks = [check for check in CHECKS if ALL_STAGES.index(check.stage) <= ALL_STAGES.index(last_stage)]
-    assert [failure for check in checks if (failure := check.run(submission))] == []
+def test_reference_passes_the_direct_tests() -> None:
+    submission = load_source(SNAPSHOT_REFERENCE)
+    assert [failure for check in CHECKS if (failure := check.run(submission))] == []
 
 
 def test_failure_shows_state_input_expectation_and_line() -> None:

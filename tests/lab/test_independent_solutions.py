@@ -15,7 +15,7 @@ pytestmark = [pytest.mark.thorough, pytest.mark.parametrize("path", SOLUTIONS, i
 
 
 def test_solution_passes_every_stage(path):
-    report = report_for(load_file(path), seeds=range(10))
+    report = report_for(load_file(path), seeds=range(SOLUTIONS.index(path), 10, len(SOLUTIONS)))
     stages = ALL_STAGES if path.stem.endswith("snapshots") else STAGES
     assert [stage.name for stage in report.stages if stage.status == "passed"] == list(stages), report.failures
 

@@ -5,6 +5,7 @@ import pytest
 from glassraft.lab.checks import find_check, run_check
 from glassraft.lab.grader import grade
 from glassraft.lab.handler_checks import CHECKS
+from glassraft.lab.runs.history import ObservedNode
 from glassraft.lab.verdict import Report
 from tests.lab import mistakes
 from tests.lab.mistakes import Mistake
@@ -21,12 +22,19 @@ def each_mistake(mistakes: list) -> pytest.MarkDecorator:
     return pytest.mark.parametrize("mistake", mistakes, ids=lambda mistake: mistake.description)
 
 
+def start_untraced_node(*args, **options) -> ObservedNode:
+    """Start a node without the slow recording of lines, which only a failure needs."""
+    return ObservedNode([], *args, **options | {"record_lines": False})
+
+
 @pytest.mark.sampled(4)
 @each_mistake(mostly_thorough(DIRECT_MISTAKES, *DIRECT_MISTAKES[::15]))
 def test_first_failing_direct_test_names_the_broken_rule(mistake: Mistake) -> None:
     submission = mistake.load()
-    failures = (run_check(submission, find_check(id))[0] for id in DIRECT_TEST_IDS)
-    failure = next(filter(None, failures))
+    for earlier in CHECKS[: DIRECT_TEST_IDS.index(mistake.check)]:
+        assert earlier.run(submission, start_untraced_node) is None
+    failure, _ = run_check(submission, find_check(mistake.check))
+    assert failure is not None
     assert failure.check == mistake.check
     assert mistake.rule in failure.rule
     assert failure.line_text

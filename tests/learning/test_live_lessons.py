@@ -20,10 +20,10 @@ FILES = real_cluster_lesson.find_real_cluster_lessons(LESSONS)
 STEP_TIMEOUT_S = 60.0
 
 
-@pytest.mark.thorough
-@pytest.mark.parametrize("file", FILES.values(), ids=lambda file: file.stem)
-def test_live_lesson_determines_answer_to_every_question(file):
+def play(file):
+    """Run a lesson without pauses, check that every question gets an answer, and return their transcripts."""
     [part] = read_lesson_parts(file)
+    transcripts = {}
     with contextlib.closing(LessonCommandExecutor(part.setup_lines)) as cluster:
         runner = RealClusterLessonRunner(part, cluster)
         while not runner.is_finished:
@@ -39,13 +39,22 @@ def test_live_lesson_determines_answer_to_every_question(file):
                 assert runner.correct_choice_index is not None, (
                     f"{runner.current_step.text} {runner.current_step_with_outcome.transcript}"
                 )
+                transcripts[runner.step_index] = runner.current_step_with_outcome.transcript
+    return transcripts
 
 
 @pytest.mark.thorough
-def test_second_worker_completes_job_even_if_learner_reads_for_longer_than_a_lease():
+@pytest.mark.parametrize("file", [file for id, file in FILES.items() if id != 7], ids=lambda file: file.stem)
+def test_live_lesson_determines_answer_to_every_question(file):
+    play(file)
+
+
+@pytest.mark.thorough
+def test_second_worker_completes_job_even_if_learner_reads_for_longer_than_a_lease(monkeypatch):
+    monkeypatch.setattr(real_cluster_runner, "ALLOWED_CLUSTER_SIZES", ["1"])
     [part] = read_lesson_parts(FILES[18])
     transcript = []
-    with contextlib.closing(LessonCommandExecutor(part.setup_lines)) as cluster:
+    with contextlib.closing(LessonCommandExecutor(["cluster 1", *part.setup_lines[1:]])) as cluster:
         for step in (step for step in part.steps if step.lines):
             for line in (f"wait {1.5 * JOB_LEASE_S}", *step.lines):
                 transcript += cluster.run_command(line)
@@ -53,19 +62,17 @@ def test_second_worker_completes_job_even_if_learner_reads_for_longer_than_a_lea
 
 
 @pytest.mark.thorough
-def test_old_leader_rejects_the_job_even_if_the_learner_does_not_pause():
-    [part] = read_lesson_parts(FILES[7])
-    with contextlib.closing(LessonCommandExecutor(part.setup_lines)) as cluster:
-        transcript = [output for step in part.steps[:3] for line in step.lines for output in cluster.run_command(line)]
-    assert transcript[-1] == "pay was rejected"
+def test_minority_lesson_has_every_answer_and_old_leader_rejects_the_job_even_if_the_learner_does_not_pause():
+    assert play(FILES[7])[2][-1] == "pay was rejected"
 
 
 @pytest.mark.thorough
-def test_command_that_an_interference_has_made_impossible_gives_the_reason_and_leaves_no_client():
+def test_command_that_an_interference_has_made_impossible_gives_the_reason_and_leaves_no_client(monkeypatch):
     with contextlib.closing(LessonCommandExecutor(["cluster 3"])) as cluster:
         with pytest.raises(GlassraftError, match="w1 has not claimed a job"):
             cluster.run_command("complete w1")
         cluster.cluster.stop()
+        monkeypatch.setattr(real_cluster_runner, "WAIT_FOR_LEADER_TIMEOUT_S", 0.5)
         with pytest.raises(GlassraftError, match="no follower is running"):
             cluster.run_command("while_submitting kill follower")
         assert "client" not in [thread.name for thread in threading.enumerate()]
