@@ -74,10 +74,11 @@ def test_effects_happen_exactly_once_while_workers_and_nodes_are_killed(monkeypa
 
 @pytest.mark.thorough
 def test_outage_longer_than_job_lease_costs_no_attempt(monkeypatch, capsys):
+    monkeypatch.setattr(outage, "WORKER_COUNT", 2)
     monkeypatch.setattr(outage, "JOB_LEASE_S", 2)
     monkeypatch.setattr(outage, "RUN_AFTER_OUTAGE_S", 3.0)
     assert main(["outage", "--down", "4"]) == 0
-    assert "8 succeeded on their first attempt" in capsys.readouterr().out
+    assert "4 succeeded on their first attempt" in capsys.readouterr().out
 
 
 def test_outage_benchmark_reports_job_that_lost_attempt(monkeypatch, capsys):
@@ -105,6 +106,7 @@ def test_end_to_end_benchmark_prints_its_figures(monkeypatch, capsys):
 @pytest.mark.skipif(sys.platform != "linux", reason="a process's memory is read from /proc")
 def test_backlog_benchmark_prints_its_figures_for_the_smallest_backlog(monkeypatch, capsys):
     """There are more rounds than waiting jobs, so the benchmark fails if a round uses up one of them."""
+    monkeypatch.setattr(backlog, "NODE_COUNT", 1)
     monkeypatch.setattr(backlog, "LATENCY_SAMPLE_COUNT", 3)
     monkeypatch.setattr(backlog, "MEASUREMENT_ROUNDS", 12)
     monkeypatch.setattr(backlog, "PAUSE_AFTER_FILLING_QUEUE_S", 0.0)

@@ -45,6 +45,7 @@ def test_missing_display_is_reported(monkeypatch: pytest.MonkeyPatch, capsys: py
 @pytest.mark.thorough
 def test_measurement_fails_if_window_does_not_open(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.delenv("DISPLAY", raising=False)
+    monkeypatch.setattr(gui_overhead, "NODE_COUNT", 1)
     with pytest.raises(GlassraftError, match="the window has exited"):
         gui_overhead.measure_gui_overhead(
             LOAD_PROFILES_BY_NAME["one client"], (), SamplingIntervals(100, 0.2, 0.0), lambda *_: None

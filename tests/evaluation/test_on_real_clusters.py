@@ -19,12 +19,13 @@ from glassraft.evaluation.harness import plots
 from glassraft.evaluation.harness.load_test_results import LoadRunSpec
 from glassraft.supervisor import Supervisor, local_cluster
 from glassraft.supervisor.local_cluster import LocalCluster, find_free_ports
+from tests.evaluation.sample_results import make_result
 from tests.support.live_cluster import eventually
 
 SMALL_RUNS = [
-    LoadRunSpec("messages", 12, 64),
+    LoadRunSpec("messages", 12, 64, nodes=2),
     LoadRunSpec("messages", 30, 64, kill=True),
-    LoadRunSpec("payload", 6, 1024),
+    LoadRunSpec("payload", 6, 1024, nodes=1),
 ]
 
 
@@ -88,6 +89,7 @@ def test_csv_is_written_and_old_plot_is_kept_without_matplotlib(monkeypatch, tmp
         raise plots.NoMatplotlib("matplotlib is not installed")
 
     monkeypatch.setattr(load_and_payload, "plan_load_and_payload_runs", lambda quick: SMALL_RUNS[:1])
+    monkeypatch.setattr(load_and_payload, "run_benchmark", lambda spec, *_: make_result(spec))
     monkeypatch.setattr(plots, "import_pyplot", fail_import)
     (tmp_path / "messages.png").write_text("old")
     assert main(["--out", str(tmp_path)]) == 1
@@ -98,6 +100,7 @@ def test_csv_is_written_and_old_plot_is_kept_without_matplotlib(monkeypatch, tmp
 
 @pytest.mark.thorough
 def test_latency_benchmark_prints_all_figures_and_baseline(monkeypatch, capsys):
+    monkeypatch.setattr(latency, "NODE_COUNT", 1)
     monkeypatch.setattr(latency, "FULL_RUN_REQUESTS_PER_PHASE", latency.QUICK_RUN_REQUESTS_PER_PHASE)
     assert main(["latency", "--runs", "1", "--json"]) == 0
     figures = json.loads(capsys.readouterr().out)

@@ -6,6 +6,7 @@ from glassraft.embedded import queue_file as embedded_queue_file
 from glassraft.evaluation.__main__ import main
 from glassraft.evaluation.disk_faults.cases import File, Moment
 from glassraft.evaluation.disk_faults.operator_cases import (
+    CHANGES_PAGES,
     Action,
     Layout,
     OperatorCase,
@@ -46,7 +47,12 @@ def test_one_combination_is_replayed_by_its_seed(capsys: pytest.CaptureFixture[s
 
 @pytest.mark.thorough
 def test_short_sweep_keeps_all_three_properties(capsys: pytest.CaptureFixture[str]) -> None:
-    assert main(["disk-faults", "--operator", "--faults", "108"]) == 0, capsys.readouterr().out
+    """The first 36 seeds cover each layout, scope and moment. Of the later ones, only those that alter files run."""
+    assert main(["disk-faults", "--operator", "--faults", "36"]) == 0, capsys.readouterr().out
+    for case in map(select_operator_case, range(37, 109)):
+        if case.action in CHANGES_PAGES:
+            result = run_operator_trial(case)
+            assert result.outcome is not OperatorOutcome.FAILED, result
 
 
 @pytest.mark.thorough

@@ -21,8 +21,9 @@ def test_real_timeout_ranges_are_subset_of_simulated_ones() -> None:
 
 
 @pytest.mark.thorough
-def test_no_election_starts_before_timeout_expires() -> None:
+def test_no_election_starts_before_timeout_expires(monkeypatch: pytest.MonkeyPatch) -> None:
     """If the followers noticed the killed leader's exit, the election would take only a tenth of a second."""
+    monkeypatch.setattr(simulated_elections, "SERVER_COUNT", 3)
     timeouts = TimeoutRange(500, 600)
     downtimes = real_elections.measure_election_times([timeouts], 2, lambda steps=1, note="": None)
     assert len(downtimes[timeouts]) == 2

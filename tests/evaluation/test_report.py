@@ -19,9 +19,9 @@ from tests.evaluation.sample_results import BASELINE, RESULTS
 
 EXTRA_RUNS = [
     LoadRunSpec("nodes", 6, 64, nodes=1),
-    LoadRunSpec("clients", 6, 64, clients=2),
-    LoadRunSpec("loss", 20, 64, loss_percent=20),
-    LoadRunSpec("delay", 6, 64, delay_ms=20),
+    LoadRunSpec("clients", 6, 64, clients=2, nodes=1),
+    LoadRunSpec("loss", 20, 64, loss_percent=20, nodes=2),
+    LoadRunSpec("delay", 6, 64, delay_ms=20, nodes=2),
 ]
 
 

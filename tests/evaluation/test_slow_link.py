@@ -13,6 +13,7 @@ def test_report_shows_added_latency_in_round_trips():
 
 @pytest.mark.thorough
 def test_benchmark_runs_on_real_clusters(monkeypatch, capsys):
+    monkeypatch.setattr(slow_link, "NODE_COUNT", 2)
     monkeypatch.setattr(slow_link, "WARM_UP_S", 0.0)
     monkeypatch.setattr(slow_link, "ROUND_DURATION_S", 0.1)
     assert main(["slow-link", "--rounds", "1", "--round-trip-ms", "9"]) == 0

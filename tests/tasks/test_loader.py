@@ -76,21 +76,20 @@ def test_file_with_stdlib_or_non_identifier_name_is_loaded(tmp_path: Path) -> No
     assert run_tasks(tmp_path, *(f"{name}.py" for name in names)) == {name: f"by {name}" for name in names}
 
 
-@pytest.mark.parametrize(
-    ("package", "named"),
-    [("shop", "shop/mail/tasks.py"), ("email", "email.mail.tasks"), ("my.app", "my.app/mail/tasks")],
-)
-def test_file_in_package_supports_relative_imports(tmp_path: Path, package: str, named: str) -> None:
-    write_files(
-        tmp_path,
-        **{
-            f"{package}/__init__.py": "",
-            f"{package}/mail/__init__.py": "",
-            f"{package}/mail/texts.py": "PREFIX = 'to '",
-            f"{package}/mail/tasks.py": f"from .texts import PREFIX\n{task_source('greet', 'PREFIX')}",
-        },
-    )
-    assert run_tasks(tmp_path, named) == {"greet": "to "}
+def test_file_in_package_supports_relative_imports(tmp_path: Path) -> None:
+    """Each package has another parent directory, so that loading one does not make the next importable."""
+    named = {"email": "email.mail.tasks", "a/shop": "a/shop/mail/tasks.py", "b/my.app": "b/my.app/mail/tasks"}
+    for package in named:
+        write_files(
+            tmp_path / package,
+            **{
+                "__init__.py": "",
+                "mail/__init__.py": "",
+                "mail/texts.py": f"PLACE = 'in {package}'",
+                "mail/tasks.py": f"from .texts import PLACE\n{task_source(package, 'PLACE')}",
+            },
+        )
+    assert run_tasks(tmp_path, *named.values()) == {package: f"in {package}" for package in named}
 
 
 def test_conflicting_helper_modules_are_rejected_with_both_paths(tmp_path: Path) -> None:
@@ -122,10 +121,11 @@ def list_tasks(directory: Path, *modules: str) -> "subprocess.CompletedProcess[s
     )
 
 
-@pytest.mark.parametrize("name", ["email", "json", "queue", "signal"])
-def test_file_in_current_directory_does_not_shadow_stdlib_for_cli(name: str, tmp_path: Path) -> None:
-    write_files(tmp_path, **{f"{name}.py": task_source("send", "1")})
-    assert list_tasks(tmp_path, f"{name}.py").stdout.startswith("send()")
+def test_file_in_current_directory_does_not_shadow_stdlib_for_cli(tmp_path: Path) -> None:
+    names = ("email", "json", "queue", "signal")
+    write_files(tmp_path, **{f"{name}.py": task_source(name, "1") for name in names})
+    listed = list_tasks(tmp_path, *(f"{name}.py" for name in names)).stdout
+    assert [word for word in listed.split() if word.endswith("()")] == [f"{name}()" for name in names]
 
 
 def test_file_without_tasks_is_rejected_unless_it_imports_tasks(tmp_path: Path) -> None:

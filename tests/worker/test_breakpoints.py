@@ -24,7 +24,7 @@ async def triple(number):
     return 3 * number
 
 if __name__ == "__main__":
-    with JobQueue({config!r}) as queue:
+    with JobQueue.embedded() as queue:
         jobs = [queue.submit(each, 7) for each in (double, double, triple, triple)]
         worker = Worker(queue, concurrency=1, executor={executor})
         assert sys.breakpointhook is sys.__breakpointhook__
@@ -43,10 +43,9 @@ if __name__ == "__main__":
 @pytest.mark.parametrize(
     "executor", ["'processes'", "'threads'", "ProcessPoolExecutor(1, multiprocessing.get_context('spawn'))"]
 )
-def test_job_succeeds_and_each_location_is_reported_once(make_cluster, tmp_path, monkeypatch, executor):
+def test_job_succeeds_and_each_location_is_reported_once(tmp_path, monkeypatch, executor):
     monkeypatch.delenv("PYTHONBREAKPOINT", raising=False)
-    cluster = make_cluster(1)
-    out, err = run_script(PROGRAM.format(config=str(cluster.config.path), executor=executor), tmp_path)
+    out, err = run_script(PROGRAM.format(executor=executor), tmp_path)
     assert out == "[14, 14, 21, 21]\n"
     assert err.count("skipped breakpoint()") == err.count('executor="threads"') == 2
 

@@ -18,7 +18,7 @@ from glassraft.jobqueue.commands import commands
 from glassraft.util.dask_cluster import DaskUnavailable
 from glassraft.worker import Worker
 from glassraft.worker.core import claims, worker_core
-from tests.support import sample_tasks
+from tests.support import in_memory_queue, sample_tasks
 from tests.support.dask_clusters import DASK_SCRIPT_TIMEOUT_S
 from tests.support.in_memory_queue import InMemoryQueue
 from tests.support.scripts import run_script
@@ -83,7 +83,9 @@ def test_async_jobs_run_concurrently_in_one_process(queue: InMemoryQueue, start:
 
 
 @pytest.mark.parametrize("kind", ["processes", "threads"])
-def test_async_job_can_be_cancelled(queue: InMemoryQueue, start: StartWorker, tmp_path: Path, kind: str) -> None:
+def test_async_job_is_stopped_on_cancellation_and_on_timeout(
+    queue: InMemoryQueue, start: StartWorker, tmp_path: Path, kind: str
+) -> None:
     file = tmp_path / "begun"
     job = queue.submit("sleeps_on", str(file))
     start(kind)
@@ -92,11 +94,7 @@ def test_async_job_can_be_cancelled(queue: InMemoryQueue, start: StartWorker, tm
     assert queue.wait_until_finished(job)["state"] == "cancelled"
     assert Path(f"{file}.cancelled").exists()
 
-
-@pytest.mark.parametrize("kind", ["processes", "threads"])
-def test_async_job_is_stopped_on_timeout(queue: InMemoryQueue, start: StartWorker, tmp_path: Path, kind: str) -> None:
-    job = queue.submit("sleeps_on", str(tmp_path / "begun"), timeout_ms=1_000, max_attempts=1)
-    start(kind)
+    job = queue.submit("sleeps_on", str(tmp_path / "second"), timeout_ms=1_000, max_attempts=1)
     assert queue.wait_until_finished(job)["error"] == "timed out: it ran longer than 1 s"
 
 
@@ -140,8 +138,11 @@ def test_sigterm_to_child_processes_does_not_kill_jobs(
     assert queue.wait_until_finished(job)["attempt"] == 1
 
 
-def test_lease_of_timed_out_thread_is_not_renewed(queue: InMemoryQueue, start: StartWorker, tmp_path: Path) -> None:
+def test_lease_of_timed_out_thread_is_not_renewed(
+    queue: InMemoryQueue, start: StartWorker, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """A thread cannot be killed, so the job's lease expires and the slot is freed only when the task returns."""
+    monkeypatch.setattr(in_memory_queue, "PACE", 1.0)
     flag = tmp_path / "go on"
     job = queue.submit("waits_for", str(flag), timeout_ms=1_000, max_attempts=1)
     start("threads", slots=2)  # The second slot keeps polling, which advances the queue's time.

@@ -66,12 +66,6 @@ def short_polls(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(claims, "CLAIM_LONG_POLL_S", 0.2)
 
 
-@pytest.fixture(params=["processes", "pool", "third-party pool"])
-def process_executor(request: pytest.FixtureRequest) -> Iterator[str | Executor]:
-    with ProcessPoolExecutor(1, multiprocessing.get_context("spawn")) as pool:
-        yield {"processes": "processes", "pool": pool, "third-party pool": ThirdPartyPool(pool)}[request.param]
-
-
 def run_cases(module: ModuleType, task: str, executor: str | Executor) -> dict[str, Any]:
     """Return the follow-up job of each valid case in wire format, and the error of each invalid one."""
     seen = {}
@@ -87,11 +81,11 @@ def run_cases(module: ModuleType, task: str, executor: str | Executor) -> dict[s
 
 
 @pytest.mark.parametrize("task", ["submits_follow_up", "submits_follow_up_async"])
-def test_follow_up_jobs_from_process_equal_those_from_thread(
-    module: ModuleType, task: str, process_executor: str | Executor
-) -> None:
-    seen = run_cases(module, task, process_executor)
-    assert seen == run_cases(module, task, "threads")
+def test_follow_up_jobs_from_process_equal_those_from_thread(module: ModuleType, task: str) -> None:
+    seen = run_cases(module, task, "threads")
+    with ProcessPoolExecutor(1, multiprocessing.get_context("spawn")) as pool:
+        for executor in ("processes", ThirdPartyPool(pool), pool):
+            assert run_cases(module, task, executor) == seen, executor
     assert seen["defaults"]["on_dead"] == {"task": "plain_step", "priority": 5}
     assert seen["factor"]["backoff"] == {"factor": 2_000}
     assert "timeout_ms" not in seen["no timeout"]

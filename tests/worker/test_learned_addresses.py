@@ -15,14 +15,15 @@ from glassraft.worker.core import claims
 from glassraft.worker.core.attempt import Attempt
 from glassraft.worker.executors.child_processes import SPAWN_CONTEXT
 from glassraft.worker.lease_renewal_process import LeaseRenewalProcess
-from tests.conftest import MakeCluster
 from tests.support.library_tasks import plus, sums_below, sums_below_async
-from tests.support.live_cluster import eventually
+from tests.support.live_cluster import Cluster, PortAllocator, eventually, write_config
 from tests.support.workers import running_workers
 
 pytestmark = pytest.mark.thorough
 
 TASKS = {each.name: each for each in (plus, sums_below, sums_below_async)}
+
+Address = tuple[str, int]
 
 
 @pytest.fixture
@@ -33,17 +34,22 @@ def lost_node(monkeypatch: pytest.MonkeyPatch) -> Iterator[LeaderClient]:
         yield LeaderClient([reserved.getsockname()])
 
 
-def learn_members(client: LeaderClient, make_cluster: MakeCluster) -> None:
-    client.known_nodes.add_addresses([[node.host, node.port] for node in make_cluster(1).config.nodes])
+@pytest.fixture(scope="module")
+def address(ports: PortAllocator, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Address]:
+    """The address of a cluster with one node."""
+    [port] = ports.take(1)
+    with closing(Cluster(write_config(tmp_path_factory.mktemp("node"), [port]))) as cluster:
+        cluster.start()
+        yield "127.0.0.1", port
 
 
 @pytest.mark.parametrize("uses_own_pool", [False, True])
 def test_tasks_call_the_nodes_that_the_worker_has_learned(
-    lost_node: LeaderClient, make_cluster: MakeCluster, uses_own_pool: bool
+    lost_node: LeaderClient, address: Address, uses_own_pool: bool
 ) -> None:
     with JobQueue(lost_node) as queue, ProcessPoolExecutor(2, SPAWN_CONTEXT) as pool:
         worker = Worker(queue, TASKS, concurrency=2, executor=pool if uses_own_pool else "processes")
-        learn_members(lost_node, make_cluster)
+        lost_node.known_nodes.add_addresses([list(address)])
         with running_workers(worker):
             for each in (sums_below, sums_below_async):
                 assert queue.submit(each.name, 1, max_attempts=1).result(60) == 1
@@ -53,20 +59,17 @@ def read_stats() -> None:
     default_queue().stats()
 
 
-def test_start_hooks_call_the_nodes_that_the_worker_has_learned(
-    lost_node: LeaderClient, make_cluster: MakeCluster
-) -> None:
+def test_start_hooks_call_the_nodes_that_the_worker_has_learned(lost_node: LeaderClient, address: Address) -> None:
     with JobQueue(lost_node) as queue:
         worker = Worker(queue, {plus.name: plus}, concurrency=1, executor="processes", initializer=read_stats)
-        learn_members(lost_node, make_cluster)
+        lost_node.known_nodes.add_addresses([list(address)])
         job = queue.submit(plus, 1)
         worker.run(burst=True)
         assert job.refresh()["state"] == "succeeded"
 
 
-def test_lease_renewal_process_first_calls_the_leader_of_its_worker(make_cluster: MakeCluster) -> None:
-    [node] = make_cluster(1).config.nodes
-    with socket.create_server(("127.0.0.1", 0)) as other, JobQueue([(node.host, node.port)]) as queue:
+def test_lease_renewal_process_first_calls_the_leader_of_its_worker(address: Address) -> None:
+    with socket.create_server(("127.0.0.1", 0)) as other, JobQueue([address]) as queue:
         job = queue.submit(plus, 1)
         [claimed] = queue.take("w", lease=100)
         lease_until_ms = job.refresh()["lease_until_ms"]
@@ -93,24 +96,24 @@ async def describes_its_client_async() -> list[float]:
 
 @pytest.mark.parametrize("kind", ["processes", "threads", "pool"])
 def test_tasks_get_the_leader_and_the_timeout_of_their_worker(
-    lost_node: LeaderClient, make_cluster: MakeCluster, kind: str
+    lost_node: LeaderClient, address: Address, kind: str
 ) -> None:
     tasks = {each.name: each for each in (describes_its_client, describes_its_client_async)}
     lost_node.timeout_s = 77
     with JobQueue(lost_node) as queue, ProcessPoolExecutor(1, SPAWN_CONTEXT) as pool:
         worker = Worker(queue, tasks, concurrency=1, executor=pool if kind == "pool" else kind)
-        learn_members(lost_node, make_cluster)
+        lost_node.known_nodes.add_addresses([list(address)])
         with running_workers(worker):
             for name in tasks:
                 assert queue.submit(name, max_attempts=1).result(60) == [queue.nodes[1][1], 77]
 
 
 def test_lease_renewal_process_calls_the_nodes_that_the_worker_has_learned(
-    lost_node: LeaderClient, make_cluster: MakeCluster
+    lost_node: LeaderClient, address: Address
 ) -> None:
     with JobQueue(lost_node) as queue, closing(LeaseRenewalProcess(queue.cluster, "w", 3_600)) as process:
         process.start()
-        learn_members(lost_node, make_cluster)
+        lost_node.known_nodes.add_addresses([list(address)])
         job = queue.submit(plus, 1)
         [claimed] = queue.take("w", lease=100)
         lease_until_ms = job.refresh()["lease_until_ms"]

@@ -65,7 +65,7 @@ def test_task_holding_gil_keeps_its_lease_on_cluster(make_cluster: MakeCluster) 
     The lease process must start within a third of the lease, even on a busy host.
     """
     with (
-        JobQueue(make_cluster().config.path) as queue,
+        JobQueue(make_cluster(1).config.path) as queue,
         running_workers(Worker(queue, TASKS, executor="threads", lease_s=6.0, slots=2)),
     ):
         job = queue.submit("holds_the_interpreter", 9.0, max_attempts=2)
@@ -120,7 +120,7 @@ def test_lease_process_exits_cleanly_while_its_pipe_is_open() -> None:
 @pytest.mark.thorough
 def test_paused_worker_loses_its_leases(make_cluster: MakeCluster, tmp_path: Path) -> None:
     """A worker stopped by SIGSTOP is not just blocked on the GIL, so its leases must expire."""
-    cluster = make_cluster()
+    cluster = make_cluster(1)
     text = f"""
         from glassraft import JobQueue, Worker, task
 

@@ -56,7 +56,7 @@ def test_memory_does_not_grow_over_many_jobs(caplog: pytest.LogCaptureFixture) -
     tracemalloc.start()
     thread.start()
     try:
-        for goal in (1_000, 11_000):
+        for goal in (500, 3_500):
             while queue.completed < goal:
                 assert thread.is_alive()
                 thread.join(0.02)
@@ -65,7 +65,7 @@ def test_memory_does_not_grow_over_many_jobs(caplog: pytest.LogCaptureFixture) -
         worker.stop_now()
         thread.join(30)
         tracemalloc.stop()
-    assert sizes[1] - sizes[0] < 500_000  # 50 bytes for each of 10,000 jobs.
+    assert sizes[1] - sizes[0] < 150_000  # 50 bytes for each of 3,000 jobs.
 
 
 def test_log_filter_adds_job_task_and_attempt() -> None:

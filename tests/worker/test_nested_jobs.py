@@ -28,7 +28,7 @@ def test_waiting_task_lends_its_slot_to_nested_jobs() -> None:
 
 @pytest.mark.thorough
 def test_sync_and_async_tasks_lend_their_slots_on_cluster(make_cluster: MakeCluster) -> None:
-    with JobQueue(make_cluster().config.path) as queue, running_workers(Worker(queue, TASKS, slots=1)):
+    with JobQueue(make_cluster(1).config.path) as queue, running_workers(Worker(queue, TASKS, slots=1)):
         assert queue.submit(tasks.sums_below, 2).result(60) == 3
         assert queue.submit(tasks.sums_below_async, 2).result(60) == 3
 

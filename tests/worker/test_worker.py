@@ -49,7 +49,7 @@ def start(queue: InMemoryQueue, monkeypatch: pytest.MonkeyPatch) -> Iterator[Sta
     monkeypatch.setattr(claims, "CLAIM_LONG_POLL_S", 0.2)
     with ExitStack() as stack:
 
-        def start(slots: int = 1, grace_s: float = 10.0, **options: float) -> Worker:
+        def start(slots: int = 1, grace_s: float = 10.0, **options: float | str) -> Worker:
             worker = Worker(queue, TASKS, slots=slots, name="w1", **options)  # type: ignore[arg-type]
             stack.enter_context(running_workers(worker, grace_s=grace_s))
             return worker
@@ -96,33 +96,18 @@ def test_exception_fails_job_with_traceback(
 
 
 @pytest.mark.thorough
-def test_failed_job_is_retried(queue: InMemoryQueue, start: StartWorker) -> None:
+def test_failed_job_is_retried_and_each_kind_of_failure_has_a_clear_error(
+    queue: InMemoryQueue, start: StartWorker
+) -> None:
+    def error_of(task: str, *args: int) -> str:
+        return str(queue.wait_until_finished(queue.submit(task, *args, max_attempts=1))["error"])
+
     job = queue.submit("fails", max_attempts=3, backoff=NO_BACKOFF)
     start()
     assert queue.wait_until_finished(job)["attempt"] == 3
-
-
-@pytest.mark.thorough
-def test_system_exit_in_task_fails_job(queue: InMemoryQueue, start: StartWorker) -> None:
-    job = queue.submit("exits", max_attempts=1)
-    start()
-    assert queue.wait_until_finished(job)["error"] == "SystemExit: enough"
-
-
-@pytest.mark.thorough
-def test_non_json_result_fails_job_with_clear_error(queue: InMemoryQueue, start: StartWorker) -> None:
-    job = queue.submit("strange", max_attempts=1)
-    start()
-    assert queue.wait_until_finished(job)["error"].startswith(
-        "strange returned a result that cannot be stored: result: not a JSON value"
-    )
-
-
-@pytest.mark.thorough
-def test_wrong_arguments_fail_job_with_clear_error(queue: InMemoryQueue, start: StartWorker) -> None:
-    job = queue.submit("double", 1, 2, max_attempts=1)
-    start()
-    assert "takes 1 positional argument but 2 were given" in queue.wait_until_finished(job)["error"]
+    assert error_of("exits") == "SystemExit: enough"
+    assert error_of("strange").startswith("strange returned a result that cannot be stored: result: not a JSON value")
+    assert "takes 1 positional argument but 2 were given" in error_of("double", 1, 2)
 
 
 def test_process_crash_does_not_affect_other_jobs(queue: InMemoryQueue, start: StartWorker, tmp_path: Path) -> None:
@@ -197,7 +182,7 @@ def test_short_job_lease_is_renewed_despite_long_worker_lease(
 ) -> None:
     flag = tmp_path / "go on"
     job = queue.submit("waits_for", str(flag), lease_ms=1_000)
-    start(lease_s=3_600.0)
+    start(lease_s=3_600.0, executor="threads")
     first = queue.wait_until(job, lambda info: info["state"] == "running")["lease_until_ms"]
     queue.wait_until(job, lambda info: info["lease_until_ms"] > first + 1_000)
     flag.touch()
@@ -287,7 +272,7 @@ def test_worker_retries_complete_until_outage_ends(queue: InMemoryQueue, start: 
     flag = tmp_path / "go on"
     job = queue.submit("waits_for", str(flag))
     later = queue.submit("double", 4)
-    start()
+    start(executor="threads")
     queue.wait_until(job, lambda info: Path(str(flag) + ".begun").exists())
     queue.outage.set()
     flag.touch()
@@ -300,7 +285,7 @@ def test_worker_retries_complete_until_outage_ends(queue: InMemoryQueue, start: 
 @pytest.mark.thorough
 def test_job_with_unknown_task_is_released_with_reason(queue: InMemoryQueue, start: StartWorker) -> None:
     job = queue.submit("unheard of")
-    start()
+    start(executor="threads")
     info = queue.wait_until(job, lambda info: info["state"] == "scheduled")
     assert info["failures"] == 0
     assert info["error"] == "worker w1 does not know task 'unheard of'"

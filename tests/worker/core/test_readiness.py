@@ -3,7 +3,7 @@
 import pytest
 
 from glassraft.errors import NoQuorum
-from glassraft.worker.core import actions, events
+from glassraft.worker.core import actions, events, worker_core
 from glassraft.worker.core.attempt import ReleaseReason
 from glassraft.worker.core.settings import PoolKind, PoolSettings
 from glassraft.worker.core.worker_core import Phase
@@ -247,6 +247,12 @@ for_one_process = pytest.mark.parametrize(
 for_each_winner = pytest.mark.parametrize("spare_wins", [False, True])
 
 
+@pytest.fixture
+def rare_polls(monkeypatch):
+    """Make an hour with a running job take fewer steps."""
+    monkeypatch.setattr(worker_core, "POLL_INTERVAL_S", 5.0)
+
+
 def race_with_spare(pools, spare_wins):
     """Return a worker with one slot, the process that became ready first, and the one that is still starting."""
     worker = PooledWorker(pools, slots=1)
@@ -261,6 +267,7 @@ def race_with_spare(pools, spare_wins):
 @pytest.mark.sampled(4)
 @for_one_process
 @for_each_winner
+@pytest.mark.usefixtures("rare_polls")
 def test_start_that_lost_the_race_is_dismissed_only_once_it_has_finished(pools, spare_wins):
     worker, _, loser = race_with_spare(pools, spare_wins)
     worker.wait(599)
@@ -287,6 +294,7 @@ def test_start_that_lost_the_race_is_killed_after_ten_minutes(pools, spare_wins)
 @pytest.mark.sampled(4)
 @for_one_process
 @for_each_winner
+@pytest.mark.usefixtures("rare_polls")
 def test_failure_of_a_start_that_lost_the_race_does_not_impair_the_pool(pools, spare_wins):
     worker, _, loser = race_with_spare(pools, spare_wins)
     worker.step(events.ProcessFailed(loser, "the hook failed"))
@@ -310,6 +318,7 @@ def test_start_that_lost_the_race_takes_a_slot_whose_replacement_is_still_starti
 
 @pytest.mark.sampled(2)
 @for_one_process
+@pytest.mark.usefixtures("rare_polls")
 def test_spare_is_kept_if_it_finishes_after_the_slow_start_has_failed(pools):
     worker = PooledWorker(pools, slots=1)
     [first] = worker.pop_starts()
