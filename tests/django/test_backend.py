@@ -62,12 +62,6 @@ print([tasks.read_cents.get_result(id).return_value for id in sys.argv[1:]])
 """
 
 
-@pytest.mark.thorough
-def test_every_submission_path_captures_its_arguments(tmp_path: Path) -> None:
-    process = run([*MANAGE, "test", "submission_path_cases"], tmp_path, project_environment())
-    assert process.returncode == 0, process.stderr
-
-
 def test_deferred_job_is_submitted_only_by_a_commit(tmp_path: Path) -> None:
     case = "deferred_cases.Deferred.test_rollback_and_savepoint_rollback_submit_nothing"
     process = run([*MANAGE, "test", case], tmp_path, project_environment())
@@ -90,11 +84,11 @@ def test_jobs_enqueued_from_post_save_see_the_committed_rows(address: str, queue
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("cases", ["backend_cases", "dashboard_cases", "deferred_cases"])
-def test_cases_pass_in_the_project(cases: str, tmp_path: Path) -> None:
-    process = run([*MANAGE, "test", cases], tmp_path, project_environment())
+def test_cases_pass_in_the_project(tmp_path: Path) -> None:
+    modules = ["backend_cases", "dashboard_cases", "deferred_cases", "submission_path_cases"]
+    process = run([*MANAGE, "test", "--verbosity", "2", *modules], tmp_path, project_environment())
     assert process.returncode == 0, process.stderr
-    assert "Ran 0 tests" not in process.stderr
+    assert [module for module in modules if f"({module}." not in process.stderr] == []
 
 
 @pytest.mark.thorough

@@ -101,18 +101,18 @@ def test_jobs_succeed_after_the_database_closes_their_connection(
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("suffix", ["", "_async"])
 def test_timeout_cancels_the_running_statement(
-    suffix: str, database: PostgreSQL, address: str, queue: JobQueue, tmp_path: Path
+    database: PostgreSQL, address: str, queue: JobQueue, tmp_path: Path
 ) -> None:
     def find_sleepers() -> list[tuple[int]]:
         return database.query("select pid from pg_stat_activity where wait_event = 'PgSleep'")
 
     environment = project_environment(GLASSRAFT_CLUSTER=address, SHOP_DATABASE=json.dumps(database.django_settings))
     with running_worker([*WORKER, "--tasks", "shop.native_tasks"], tmp_path, environment):
-        queue.submit(f"server_process{suffix}").result(60)  # The job's process has now imported the driver.
-        job = queue.submit(f"sleep_in_database{suffix}", timeout=3, max_attempts=1)
-        eventually(find_sleepers, 60)
-        job.wait(60)
-        assert job.refresh()["error"].startswith("timed out")
-        assert not find_sleepers()
+        for suffix in ("", "_async"):
+            queue.submit(f"server_process{suffix}").result(60)  # The job's process has now imported the driver.
+            job = queue.submit(f"sleep_in_database{suffix}", timeout=3, max_attempts=1)
+            eventually(find_sleepers, 60)
+            job.wait(60)
+            assert job.refresh()["error"].startswith("timed out")
+            assert not find_sleepers()

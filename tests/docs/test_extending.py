@@ -64,8 +64,10 @@ def adapt(command):
 
 
 def environment():
-    """Return an environment in which processes import the copy, and compile it only once."""
-    return {name: value for name, value in os.environ.items() if name not in ("PYTHONPATH", "PYTHONDONTWRITEBYTECODE")}
+    """Return an environment in which processes import the copy and compile it only once, and pytest has no plugins."""
+    removed = ("PYTHONPATH", "PYTHONDONTWRITEBYTECODE")
+    inherited = {name: value for name, value in os.environ.items() if name not in removed}
+    return inherited | {"PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
 
 
 def run(checkout, command):
@@ -147,6 +149,7 @@ def test_real_node_greets_and_then_keeps_a_value_when_its_leader_is_killed(check
     apply_exercise(checkout, "3")
     (put, [documented_reply]), (get, [value]) = find_transcripts("3")
     with running(checkout, f"{find_start_command('3')} --headless --no-worker"):
+        eventually(lambda: find_leader_pid(node_ports))
         reply_pattern = documented_reply.replace("2", r"(\d+)")
         index = eventually(lambda: re.search(reply_pattern, run(checkout, put).stdout))[1]
         logged = re.search(r"has a line with\s`(.*?)`", EXERCISES["3"])[1].replace("2", index)
@@ -181,9 +184,8 @@ def test_readers_test_shows_why_a_node_has_exited(checkout, file, correct, mista
 
 
 @pytest.mark.thorough
-def test_readers_test_passes_without_pytest_plugins(checkout, monkeypatch):
+def test_readers_test_passes_without_pytest_plugins(checkout):
     apply_exercise(checkout, "3")
-    monkeypatch.setenv("PYTEST_DISABLE_PLUGIN_AUTOLOAD", "1")
     result = run_readers_test(checkout)
     assert result.returncode == 0, result.stdout + result.stderr
     assert "1 passed" in result.stdout

@@ -27,7 +27,7 @@ def run_shortened(name: str, directory: Path, values: list[int], **constants: in
 
 
 def test_injected_loss_is_measured_as_lost_messages(tmp_path: Path) -> None:
-    without_loss, with_loss = run_shortened("packet-loss", tmp_path, values=[0, 30], DURATION_S=4)
+    without_loss, with_loss = run_shortened("packet-loss", tmp_path, values=[0, 30], DURATION_S=2, HEARTBEAT_MS=50)
     assert without_loss[0] < 10 < with_loss[0] < 50
     assert min(*without_loss[1:], *with_loss[1:]) > 0
 
@@ -40,12 +40,15 @@ def test_variation_measures_a_downtime_that_includes_the_election_timeout(tmp_pa
 
 @pytest.mark.parametrize("arguments", ["examples/packet_loss.py", "-m examples.packet_loss", "experiment.py"])
 def test_script_imports_the_checkout_however_it_is_started(tmp_path: Path, arguments: str) -> None:
-    require_packages("matplotlib")
+    packages = tmp_path / "packages"
+    (packages / "matplotlib").mkdir(parents=True)
+    (packages / "matplotlib" / "__init__.py").touch()
+    (packages / "matplotlib" / "figure.py").write_text("Figure = None")  # The real one takes a second to import.
     checkout = tmp_path / "glassraft"
     (checkout / "glassraft").mkdir(parents=True)
     (checkout / "glassraft" / "__init__.py").write_text("raise SystemExit(42)")
     (checkout / "examples").mkdir()
     for copy in ("examples/packet_loss.py", "experiment.py"):
         shutil.copyfile(ROOT / "examples" / "packet_loss.py", checkout / copy)
-    environment = {name: value for name, value in os.environ.items() if name != "PYTHONPATH"}
+    environment = os.environ | {"PYTHONPATH": str(packages)}
     assert subprocess.run([sys.executable, *arguments.split()], cwd=checkout, env=environment).returncode == 42

@@ -44,6 +44,9 @@ def double_now(number):
 """
 """An addition to the Flask example that uses the queue both before and after gunicorn forks."""
 
+OUTAGE_ERRORS = ("NoQuorum", "OutcomeUnknown")
+FAILING_VIEWS = "".join(f"@app.post('/{name}')\ndef raise_{name}(): raise {name}('outage')\n" for name in OUTAGE_ERRORS)
+
 APPLICATION_TESTS = {
     "shop.py": """
 from shop import app, queue, send_receipt
@@ -59,6 +62,7 @@ def test_order(job_queue):
 import asyncio
 from fastapi.testclient import TestClient
 from api import app, fetch_price
+from glassraft import task
 
 def test_refresh(job_queue):
     with TestClient(app) as client:
@@ -66,13 +70,6 @@ def test_refresh(job_queue):
     assert_submitted(fetch_price, 7)
     [job] = asyncio.run(drain_async(raise_errors=True))
     assert job.result() == "/products/7"
-""",
-}
-EVENT_LOOP_TEST = """
-import asyncio
-from fastapi.testclient import TestClient
-from api import app
-from glassraft import task
 
 @task
 async def identify_loop():
@@ -83,7 +80,8 @@ def test_loop(job_queue):
         identify_loop.submit()
         [job] = drain_in_application(client)
         assert job.result() == id(client.portal.call(asyncio.get_running_loop))
-"""
+""",
+}
 HIDE_CHECKOUT_CONFIG = """
 from pathlib import Path
 from glassraft.client import addresses
@@ -103,6 +101,7 @@ class Recipe:
         self.environment = {
             **os.environ,
             **{"PYTHONPATH": str(ROOT), "GLASSRAFT_CLUSTER": str(config), "no_proxy": "127.0.0.1"},
+            "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1",
             **{"HOME": str(directory), "XDG_RUNTIME_DIR": str(directory)},  # gunicorn creates a socket there.
         }
         self._directory, self._port = directory, port
@@ -128,6 +127,11 @@ class Recipe:
                     [sys.executable, *launcher, *arguments], stdout=output, stderr=output, **options
                 )
             self._processes.append(process)
+
+    def stop_last(self) -> None:
+        """Stop the command that was started last."""
+        self._processes[-1].terminate()
+        self._processes[-1].wait(TIMEOUT_S)
 
     def post(self, path: str) -> Any:
         """Return the application's JSON response, which must report success."""
@@ -170,7 +174,8 @@ class Recipe:
 @pytest.fixture(scope="module")
 def config(ports: PortAllocator, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
     """The config.json of a running cluster with one node."""
-    with closing(Cluster(write_config(tmp_path_factory.mktemp("cluster"), ports.take(1)))) as cluster:
+    config = write_config(tmp_path_factory.mktemp("cluster"), ports.take(1), worker={"slots": 1})
+    with closing(Cluster(config)) as cluster:
         cluster.start()
         cluster.leader()
         yield cluster.config.path
@@ -225,29 +230,44 @@ def service() -> Iterator[FakeService]:
         server.shutdown()
 
 
-def test_flask_task_runs_in_an_application_context(recipe: Recipe, queue: JobQueue) -> None:
-    recipe.load("web-frameworks.md", "flask", file="shop.py", program="flask")
-    recipe.start(*recipe.commands)
-    job = queue.job(recipe.post("/orders/7/receipt")["job"])
-    assert job.result(TIMEOUT_S) == "shop@example.org sent the receipt for order 7"
-    assert "Traceback" not in recipe.stop()
-
-
-def test_fastapi_tasks_share_the_client_that_a_hook_opens(
-    recipe: Recipe, queue: JobQueue, service: FakeService
-) -> None:
-    recipe.load("web-frameworks.md", "fastapi", "uvicorn", "httpx", file="api.py", program="uvicorn")
-    recipe.environment["PRICES_URL"] = f"http://{service.address}"
-    recipe.start(*recipe.commands)
-    jobs = [queue.job(recipe.post(f"/products/{number}/refresh")["job"]) for number in range(3)]
-    assert [job.result(TIMEOUT_S) for job in jobs] == [f"/products/{number}" for number in range(3)]
-    assert "Traceback" not in recipe.stop()
-
-
 def read_continuation(file: str) -> str:
     """Return the examples that the page on web frameworks adds to `file`."""
     examples = find_examples(ROOT / "docs" / "how-to" / "web-frameworks.md")
     return "".join(each for each in examples if each.startswith(f"# {file}, continued\n"))
+
+
+def check_outage_gives_status_503(recipe: Recipe) -> None:
+    for error in OUTAGE_ERRORS:
+        assert recipe.request("POST", f"/{error}") == (503, {"error": error})
+
+
+def test_flask_task_runs_in_an_application_context_and_an_outage_gives_503(recipe: Recipe, queue: JobQueue) -> None:
+    extra_source = read_continuation("shop.py") + FAILING_VIEWS
+    recipe.load("web-frameworks.md", "flask", file="shop.py", program="flask", extra_source=extra_source)
+    recipe.start(*recipe.commands)
+    job = queue.job(recipe.post("/orders/7/receipt")["job"])
+    assert job.result(TIMEOUT_S) == "shop@example.org sent the receipt for order 7"
+    check_outage_gives_status_503(recipe)
+    assert "Traceback" not in recipe.stop()
+
+
+def test_fastapi_tasks_share_the_client_that_a_hook_opens_and_errors_give_503_or_404(
+    recipe: Recipe, queue: JobQueue, service: FakeService
+) -> None:
+    source = read_continuation("api.py") + FAILING_VIEWS
+    modules = ("fastapi", "uvicorn", "httpx")
+    recipe.load("web-frameworks.md", *modules, file="api.py", program="uvicorn", extra_source=source)
+    recipe.environment["PRICES_URL"] = f"http://{service.address}"
+    recipe.start(*recipe.commands)
+    jobs = [queue.job(recipe.post(f"/products/{number}/refresh")["job"]) for number in range(3)]
+    assert [job.result(TIMEOUT_S) for job in jobs] == [f"/products/{number}" for number in range(3)]
+
+    check_outage_gives_status_503(recipe)
+    job = queue.submit("later", delay="1d")
+    assert recipe.request("GET", f"/jobs/{job}") == (200, {"state": "scheduled"})
+    for id in ("m2d17bgg7esc00", "7", "%00", "%C3%A9", "x" * 1000):
+        assert recipe.request("GET", f"/jobs/{id}") == (404, {"detail": "no such job"})
+    assert "Traceback" not in recipe.stop()
 
 
 def test_fastapi_answers_503_without_a_majority_and_the_retry_creates_one_job(
@@ -256,7 +276,7 @@ def test_fastapi_answers_503_without_a_majority_and_the_retry_creates_one_job(
     continuation = read_continuation("api.py")
     recipe.load("web-frameworks.md", "fastapi", "uvicorn", file="api.py", program="uvicorn", extra_source=continuation)
     # The long timeout keeps the leader in office until the first request arrives, whose outcome is then unknown.
-    config = write_config(tmp_path / "cluster", ports.take(3), election_timeout_ms=(1500, 2500))
+    config = write_config(tmp_path / "cluster", ports.take(2), election_timeout_ms=(1500, 2500))
     recipe.environment |= {"GLASSRAFT_CLUSTER": str(config.path), "PRICES_URL": "http://127.0.0.1"}
     server_command, worker_command = recipe.commands
 
@@ -267,55 +287,20 @@ def test_fastapi_answers_503_without_a_majority_and_the_retry_creates_one_job(
         cluster.start()
         recipe.start(server_command)
         earlier_job = request_until_accepted(1)
-        followers = cluster.followers(cluster.leader().id)
-        for follower in followers:
-            cluster.kill(follower)
+        [follower] = cluster.followers(cluster.leader().id)
+        cluster.kill(follower)
         status, body = recipe.request("POST", "/orders/7/invoice")
         assert status == 503
         assert body["error"] in ("OutcomeUnknown", "NoQuorum")
         assert recipe.request("GET", f"/jobs/{earlier_job}") == (503, {"error": "NoQuorum"})
 
-        cluster.restart(followers[0])
+        cluster.restart(follower)
         job = request_until_accepted(7)
-        recipe.start(worker_command)
+        recipe.start(f"{worker_command} --executor threads")
         queue.job(job).result(TIMEOUT_S)
         assert request_until_accepted(7) == job
         assert {each["id"] for each in queue.list()["jobs"]} == {earlier_job, job}
         assert "Traceback" not in recipe.stop()
-
-
-@pytest.mark.parametrize("error", ["NoQuorum", "OutcomeUnknown"])
-@pytest.mark.parametrize(
-    ("file", "module", "program"), [("shop.py", "flask", "flask"), ("api.py", "fastapi", "uvicorn")]
-)
-def test_both_errors_of_an_outage_give_status_503(
-    recipe: Recipe, file: str, module: str, program: str, error: str
-) -> None:
-    source = read_continuation(file) + f"@app.post('/fail')\ndef fail(): raise {error}('outage')\n"
-    recipe.load("web-frameworks.md", module, program, file=file, program=program, extra_source=source)
-    recipe.start(recipe.commands[0])
-    assert recipe.request("POST", "/fail") == (503, {"error": error})
-
-
-def test_unknown_or_malformed_job_id_gives_status_404(recipe: Recipe, queue: JobQueue) -> None:
-    continuation = read_continuation("api.py")
-    recipe.load("web-frameworks.md", "fastapi", "uvicorn", file="api.py", program="uvicorn", extra_source=continuation)
-    recipe.start(recipe.commands[0])
-    job = queue.submit("later", delay="1d")
-    assert recipe.request("GET", f"/jobs/{job}") == (200, {"state": "scheduled"})
-    for id in ("m2d17bgg7esc00", "7", "%00", "%C3%A9", "x" * 1000):
-        assert recipe.request("GET", f"/jobs/{id}") == (404, {"detail": "no such job"})
-
-
-def test_tasks_are_drained_in_the_event_loop_of_a_test_client(recipe: Recipe, tmp_path: Path) -> None:
-    recipe.load("web-frameworks.md", "fastapi", "httpx", file="api.py", program="uvicorn")
-    recipe.environment["PRICES_URL"] = "http://127.0.0.1"
-    examples = find_examples(ROOT / "docs" / "how-to" / "testing.md")
-    [example] = [each for each in examples if "def drain_in_application" in each]
-    (tmp_path / "test_app.py").write_text(TEST_PREAMBLE + example + EVENT_LOOP_TEST, encoding="utf-8")
-    command = [sys.executable, "-m", "pytest", "test_app.py"]
-    process = subprocess.run(command, cwd=tmp_path, env=recipe.environment, capture_output=True, text=True)
-    assert process.returncode == 0, process.stdout
 
 
 def test_fastapi_application_without_a_cluster_fails_at_its_start(recipe: Recipe, tmp_path: Path) -> None:
@@ -331,7 +316,7 @@ def test_fastapi_application_without_a_cluster_fails_at_its_start(recipe: Recipe
 @pytest.mark.parametrize(
     ("file", "module", "program"), [("shop.py", "flask", "flask"), ("api.py", "fastapi", "uvicorn")]
 )
-def test_tested_recipe_does_not_reach_or_need_the_cluster(
+def test_tested_recipe_drains_its_jobs_and_does_not_reach_or_need_the_cluster(
     recipe: Recipe,
     queue: JobQueue,
     service: FakeService,
@@ -346,7 +331,9 @@ def test_tested_recipe_does_not_reach_or_need_the_cluster(
         del recipe.environment["GLASSRAFT_CLUSTER"]
         (tmp_path / "conftest.py").write_text(HIDE_CHECKOUT_CONFIG, encoding="utf-8")
     recipe.environment["PRICES_URL"] = f"http://{service.address}"
-    (tmp_path / "test_app.py").write_text(TEST_PREAMBLE + APPLICATION_TESTS[file], encoding="utf-8")
+    examples = find_examples(ROOT / "docs" / "how-to" / "testing.md")
+    [helper] = [each for each in examples if "def drain_in_application" in each]
+    (tmp_path / "test_app.py").write_text(TEST_PREAMBLE + helper + APPLICATION_TESTS[file], encoding="utf-8")
     jobs_before = [job["id"] for job in queue.list()["jobs"]]
     command = [sys.executable, "-m", "pytest", "test_app.py"]
     process = subprocess.run(command, cwd=tmp_path, env=recipe.environment, capture_output=True, text=True)
@@ -354,17 +341,19 @@ def test_tested_recipe_does_not_reach_or_need_the_cluster(
     assert [job["id"] for job in queue.list()["jobs"]] == jobs_before
 
 
-@pytest.mark.parametrize("worker_class", ["gevent", "gthread", "sync"])
-def test_preloaded_gunicorn_answers_concurrent_requests(recipe: Recipe, queue: JobQueue, worker_class: str) -> None:
+def test_preloaded_gunicorn_answers_concurrent_requests_with_each_worker_class(recipe: Recipe, queue: JobQueue) -> None:
     modules = ("flask", "gunicorn", "gevent")
     recipe.load("web-frameworks.md", *modules, file="shop.py", program="gunicorn", extra_source=WAITING_VIEW)
-    threads = " --threads 4" if worker_class == "gthread" else ""
-    recipe.start(*(command.replace("gevent", worker_class + threads) for command in recipe.commands))
+    server_command, worker_command = recipe.commands
+    recipe.start(worker_command)
     assert queue.submit("double", 1).result(TIMEOUT_S) == 2  # The view's timeout is too short for a slow start.
-    with ThreadPoolExecutor(6) as clients:
-        responses = list(clients.map(recipe.post, [f"/double/{number}" for number in range(24)]))
-    assert responses == [{"result": 2 * number} for number in range(24)]
-    assert len(queue.schedules.list()) == 1
+    for worker_class in ("gevent", "gthread --threads 4", "sync"):
+        recipe.start(server_command.replace("gevent", worker_class))
+        with ThreadPoolExecutor(6) as clients:
+            responses = list(clients.map(recipe.post, [f"/double/{number}" for number in range(24)]))
+        assert responses == [{"result": 2 * number} for number in range(24)], worker_class
+        assert len(queue.schedules.list()) == 1
+        recipe.stop_last()
     assert "Traceback" not in recipe.stop()
 
 
@@ -379,8 +368,13 @@ def test_smallest_setup_runs_a_job(recipe: Recipe, ports: PortAllocator, tmp_pat
         assert queue.submit("answer").result(TIMEOUT_S) == 42
 
 
-def test_sentry_gets_one_event_with_the_exception_per_dead_job(recipe: Recipe, service: FakeService) -> None:
+def test_sentry_gets_one_event_with_the_exception_per_dead_job(
+    recipe: Recipe, service: FakeService, tmp_path: Path
+) -> None:
     recipe.load("sentry.md", "sentry_sdk", file="billing.py", program="glassraft")
+    # Otherwise each process spends seconds on importing the frameworks that other tests need.
+    module = tmp_path / "billing.py"
+    module.write_text(module.read_text("utf-8").replace(".init(", ".init(auto_enabling_integrations=False, "), "utf-8")
     recipe.environment["SENTRY_DSN"] = f"http://key@{service.address}/1"
     recipe.start(*recipe.commands)
     eventually(lambda: service.events, TIMEOUT_S)

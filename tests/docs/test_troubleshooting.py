@@ -34,9 +34,9 @@ def is_quoted_from(quotation: str, literal: str) -> bool:
 
 
 @pytest.fixture(scope="module")
-def source_literals() -> set[str]:
+def sources() -> list[str]:
     files = [*(ROOT / "glassraft").rglob("*.py"), *(ROOT / name for name in PROGRAMS)]
-    return {literal for file in files for literal in string_literals(ast.parse(file.read_bytes()))}
+    return [file.read_text(encoding="utf-8") for file in files]
 
 
 def test_message_headings_are_unique_and_in_backticks() -> None:
@@ -47,8 +47,11 @@ def test_message_headings_are_unique_and_in_backticks() -> None:
 
 @pytest.mark.thorough
 @pytest.mark.parametrize("heading", HEADINGS)
-def test_quoted_message_occurs_in_a_string_literal(heading: str, source_literals: set[str]) -> None:
-    found = any(is_quoted_from(heading.strip("`"), literal) for literal in source_literals)
+def test_quoted_message_occurs_in_a_string_literal(heading: str, sources: list[str]) -> None:
+    words = re.findall(r"\w+", heading)
+    candidates = (source for source in sources if all(word in source for word in words))  # Parsing all is slow.
+    literals = (literal for source in candidates for literal in string_literals(ast.parse(source)))
+    found = any(is_quoted_from(heading.strip("`"), literal) for literal in literals)
     assert found, f"no message matches {heading}: update the heading in {PAGE.name}"
 
 

@@ -127,28 +127,23 @@ def test_open_page_shows_the_new_leader_then_the_loss_of_the_quorum_and_the_reco
             expect(page.locator("#stale")).to_have_count(0)
 
 
-def test_markup_in_names_arguments_and_errors_is_text_before_and_after_a_refresh(page: "Page", queue: JobQueue) -> None:
+def test_every_page_shows_markup_as_text_fits_its_window_and_has_enough_contrast(page: "Page", queue: JobQueue) -> None:
     page.goto("/jobs")
-    urls = fill_queue(queue, MARKUP, "<script>alert(2)</script></pre><b id=injected>")
-    expect(page.locator("#results")).to_contain_text(MARKUP)
+    urls = fill_queue(queue, MARKUP.ljust(200, "W"), "<script>alert(2)</script></pre><b id=injected>".ljust(5_000, "x"))
+    expect(page.locator("#results")).to_contain_text(MARKUP)  # A refresh has inserted it.
     expect(page.locator("main img, main script, #injected")).to_have_count(0)
     for label, url in urls.items():
         page.goto(url)
         assert page.locator("main img, main script, #injected").count() == 0, label
-        assert label == "nodes" or MARKUP in page.locator("main").inner_text(), label
-    page.goto(urls["dead job"])
-    for part in ("#error .message", "#error pre", "#arguments"):
-        expect(page.locator(part)).to_contain_text("<script>alert(2)</script></pre>")
-
-
-def test_every_page_fits_its_window_and_has_enough_contrast_in_both_themes(page: "Page", queue: JobQueue) -> None:
-    for label, url in fill_queue(queue, "W" * 200, "x" * 5_000).items():
-        page.goto(url)
-        for scheme, size in (("light", {"width": 1280, "height": 720}), ("dark", PHONE)):
+        for scheme, size in (("dark", PHONE), ("light", {"width": 1280, "height": 720})):
             page.emulate_media(color_scheme=scheme)
             page.set_viewport_size(size)
             assert page.evaluate("document.documentElement.scrollWidth") <= size["width"], (label, size)
             assert page.evaluate(FIND_LOW_CONTRAST) == [], (label, scheme)
+        assert label == "nodes" or MARKUP in page.locator("main").inner_text(), label
+    page.goto(urls["dead job"])
+    for part in ("#error .message", "#error pre", "#arguments"):
+        expect(page.locator(part)).to_contain_text("<script>alert(2)</script></pre>")
 
 
 def test_refresh_keeps_typed_text_focus_scroll_position_and_open_details(page: "Page", queue: JobQueue) -> None:
