@@ -1,5 +1,6 @@
 """Tests of cluster.py as a process: startup, status and error messages, signals and cleanup."""
 
+import errno
 import os
 import re
 import signal
@@ -242,12 +243,15 @@ def test_unwritable_data_directory_fails_with_one_line_error(make_config: MakeCo
     assert "cannot write to the directory" in lines[0]
 
 
-def test_remote_address_fails_with_advice_to_run_node_py(make_config: MakeConfig, run_cluster: RunCluster) -> None:
+def test_remote_address_fails_with_advice_to_run_node_py(
+    make_config: MakeConfig, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(socket.socket, "connect_ex", lambda *_: errno.ENETUNREACH)  # Nothing may leave this host.
     config = make_config(1)
     config.path.write_text(config.to_json().replace("127.0.0.1", "192.0.2.1"), encoding="utf-8")
-    process = run_cluster(config)
-    assert process.wait_for_exit() == 2
-    assert "run python node.py --id N on each" in process.lines[-1]
+    status, lines = run_without_nodes(config)
+    assert status == 2
+    assert "run python node.py --id N on each" in lines[-1]
 
 
 def test_node_count_applies_to_later_starts_until_fresh(make_config: MakeConfig, run_cluster: RunCluster) -> None:
