@@ -11,6 +11,7 @@ from glassraft.raft.messages import Entry, Message
 from glassraft.raft.ready import TraceEvent
 from glassraft.raft.rules import Rules
 from glassraft.simulation import single_run
+from glassraft.simulation.coverage import COVERAGE_DESCRIPTIONS
 from glassraft.simulation.random_world import RandomWorld
 from glassraft.simulation.world.node import Node
 from tests.raft.single_server import (
@@ -109,8 +110,12 @@ class ReplayCheckingWorld(RandomWorld):
 @pytest.mark.thorough
 @pytest.mark.parametrize("seed", range(20))
 def test_replaying_trace_events_reproduces_server_state(seed: int, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The run also checks every property, so tests/simulation/test_single_run.py omits these seeds."""
     monkeypatch.setattr(single_run, "RandomWorld", ReplayCheckingWorld)
-    assert single_run.simulate(seed).failure is None
+    result = single_run.simulate(seed)
+    assert result.failure is None
+    assert result.simulated_s >= 8.0
+    assert set(result.coverage) <= set(COVERAGE_DESCRIPTIONS)
 
 
 def event_names(events: list[TraceEvent]) -> list[str]:

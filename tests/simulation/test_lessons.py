@@ -197,20 +197,19 @@ EXPECTED_LINES: dict[int, list[list[str]]] = {
 
 @pytest.mark.sampled(4)
 @pytest.mark.parametrize(("number", "ends"), EXPECTED_LINES.items(), ids=lambda value: str(value)[:2])
-def test_lesson_prints_expected_lines(number: int, ends: list[list[str]]) -> None:
-    parts = [[line for block in blocks for line in block.outcome] for blocks in run_lesson(number)]
+def test_lesson_prints_expected_lines_and_ends_by_printing_logs(number: int, ends: list[list[str]]) -> None:
+    lesson = run_lesson(number)
+    parts = [[line for block in blocks for line in block.outcome] for blocks in lesson]
     assert [[line for line in lines if line not in part] for lines, part in zip(ends, parts, strict=True)] == [
         [] for _ in ends
     ]
+    for blocks in lesson:
+        assert printed_logs(blocks[-1]), f"lesson {number}: its last line is to be: logs"
 
 
-@pytest.mark.thorough
-def test_every_lesson_has_one_file_and_ends_by_printing_logs() -> None:
+def test_every_lesson_has_one_file() -> None:
     files = sorted((LESSONS / "classic").glob("*.txt"))
     assert [int(file.name[:2]) for file in files] == [*range(1, 24), *range(81, 88)] == list(EXPECTED_LINES)
-    for number in EXPECTED_LINES:
-        for part in run_lesson(number):
-            assert printed_logs(part[-1]), f"lesson {number}: its last line is to be: logs"
 
 
 def test_paper_section_scripts_have_no_lesson_number() -> None:

@@ -23,11 +23,15 @@ from tests.support.scripts import ROOT
 NODE_PACKAGES = tuple(f"glassraft.{package}." for package in ("raft", "replica", "jobqueue", "storage"))
 
 
-def node_modules() -> list[tuple[ModuleType, ast.Module]]:
-    """Return each loaded module of the packages that a simulated node runs, with its syntax tree."""
+def node_modules() -> list[ModuleType]:
+    """Return each loaded module of the packages that a simulated node runs."""
     loaded = [module for name, module in sorted(sys.modules.items()) if name.startswith(NODE_PACKAGES)]
     found = [module for module in loaded if module.__name__.startswith(NODE_PACKAGES)]  # An alias may lead elsewhere.
-    return [(module, ast.parse(inspect.getsource(module))) for module in found if module.__file__]
+    return [module for module in found if module.__file__]
+
+
+def parse_module(module: ModuleType) -> ast.Module:
+    return ast.parse(inspect.getsource(module))
 
 
 def top_level_assignments(source: ast.Module) -> Iterator[tuple[str, ast.expr]]:
@@ -39,9 +43,9 @@ def top_level_assignments(source: ast.Module) -> Iterator[tuple[str, ast.expr]]:
                     yield target.id, node.value
 
 
-def numeric_constants(module: ModuleType, source: ast.Module) -> Iterator[str]:
+def numeric_constants(module: ModuleType) -> Iterator[str]:
     """Yield the dotted path of each numeric constant that the module defines."""
-    for name, _ in top_level_assignments(source):
+    for name, _ in top_level_assignments(parse_module(module)):
         if name.isupper() and type(getattr(module, name)) in (int, float):
             yield f"{module.__name__.removeprefix('glassraft.')}.{name}"
 
@@ -52,12 +56,7 @@ def test_every_numeric_constant_is_tunable_or_explicitly_excluded() -> None:
     script = "import sys, glassraft.simulation.single_run; print(*sys.modules)"
     run = subprocess.run([sys.executable, "-c", script], check=True, capture_output=True, text=True, cwd=ROOT)
     loaded = set(run.stdout.split())
-    found = {
-        path
-        for module, source in node_modules()
-        if module.__name__ in loaded
-        for path in numeric_constants(module, source)
-    }
+    found = {path for module in node_modules() if module.__name__ in loaded for path in numeric_constants(module)}
     excluded = set(" ".join(NEVER_OVERRIDDEN_CONSTANTS.values()).split())
     drawn = {path for path in found if not {path, path.rpartition(".")[0]} & excluded}
     assert drawn == set(OVERRIDABLE_CONSTANTS), (
@@ -70,7 +69,8 @@ def test_every_numeric_constant_is_tunable_or_explicitly_excluded() -> None:
 def test_tunables_are_not_evaluated_at_import_time() -> None:
     """A default argument or a derived constant is evaluated on import, and would ignore an override."""
     names = {tunable.name for tunable in OVERRIDABLE_CONSTANTS.values()}
-    for module, source in node_modules():
+    for module in node_modules():
+        source = parse_module(module)
         evaluated_on_import: list[ast.expr | None] = [value for _, value in top_level_assignments(source)]
         for node in ast.walk(source):
             if isinstance(node, ast.arguments):
@@ -104,7 +104,7 @@ def test_override_of_job_history_limit_leaves_firing_history_limit() -> None:
 @pytest.mark.thorough
 def test_constants_and_watched_functions_are_restored_after_run() -> None:
     def constants() -> dict[str, object]:
-        holders = [(module, tunable.name) for module, _ in node_modules() for tunable in OVERRIDABLE_CONSTANTS.values()]
+        holders = [(module, tunable.name) for module in node_modules() for tunable in OVERRIDABLE_CONSTANTS.values()]
         return {f"{module.__name__}.{name}": vars(module).get(name) for module, name in holders}
 
     before, log_slice, run_once = constants(), log.Log.slice, raft_loop.run_once

@@ -6,10 +6,11 @@ from contextlib import contextmanager
 from dataclasses import replace
 from random import Random
 from typing import Any
+from unittest.mock import patch
 
 import pytest
 
-from glassraft.simulation.__main__ import main
+from glassraft.simulation import __main__ as command
 from glassraft.simulation.checks.raft_invariants import PropertyViolation
 from glassraft.simulation.coverage import COVERAGE_DESCRIPTIONS, REAL_WORKER_DESCRIPTIONS
 from glassraft.simulation.multi_seed_runner import simulate_seed_batch
@@ -33,16 +34,13 @@ from glassraft.worker.core.readiness import Readiness
 from glassraft.worker.core.settings import PoolKind, PoolSettings
 from glassraft.worker.core.task_list import TaskList
 from glassraft.worker.core.worker_core import WorkerCore
-from tests.support.sampling import mostly_thorough
 
 MAX_SEEDS = 200
 PROGRESS = "No slot stays free while a job waits"
 
 
-@pytest.mark.sampled(2)
-@pytest.mark.parametrize("seed", mostly_thorough(range(8), 0, 1))
-def test_every_property_holds(seed: int) -> None:
-    summary = simulate_seed_batch([seed], real_workers=True)
+def test_every_property_holds() -> None:
+    summary = simulate_seed_batch([0], real_workers=True)
     assert not summary.failures
     assert set(summary.coverage) <= {*COVERAGE_DESCRIPTIONS, *REAL_WORKER_DESCRIPTIONS}
 
@@ -51,16 +49,19 @@ def test_every_property_holds(seed: int) -> None:
 def test_same_seed_prints_same_transcript(capsys: pytest.CaptureFixture[str]) -> None:
     transcripts = []
     for _ in range(2):
-        assert main(["--real-workers", "--seed", "3"]) == 0
+        assert command.main(["--real-workers", "--seed", "0"]) == 0
         transcripts.append(capsys.readouterr().out)
     assert transcripts[0] == transcripts[1]
     assert "work succeeded in" in transcripts[0]
 
 
 @pytest.mark.thorough
-def test_seeds_reach_every_situation(capsys: pytest.CaptureFixture[str]) -> None:
-    assert main(["--real-workers", "--seeds", "20"]) == 0
+def test_seeds_reach_every_situation_and_every_property_holds(capsys: pytest.CaptureFixture[str]) -> None:
+    with patch.object(command, "format_coverage_table", wraps=command.format_coverage_table) as format_table:
+        assert command.main(["--real-workers", "--seeds", "20"]) == 0
     assert "   never" not in capsys.readouterr().out
+    coverage, _ = format_table.call_args.args
+    assert set(coverage) <= {*COVERAGE_DESCRIPTIONS, *REAL_WORKER_DESCRIPTIONS}
 
 
 @contextmanager

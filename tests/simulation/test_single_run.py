@@ -32,16 +32,23 @@ from tests.support.scripts import ROOT
 
 pytestmark = pytest.mark.thorough
 
-CHUNKS = 8
-SEEDS = int(os.environ.get("GLASSRAFT_SEEDS", "40"))
+FIRST_SEED = 20
+"""tests/raft/test_trace_events.py checks every property on the seeds below this one."""
+SEEDS = int(os.environ.get("GLASSRAFT_SEEDS", "20"))
+SEEDS_PER_CASE = 5
 
 
-@pytest.mark.parametrize("chunk", range(CHUNKS))
-def test_every_property_holds(chunk: int) -> None:
-    for seed in range(chunk, SEEDS, CHUNKS):
+@pytest.mark.parametrize("first", range(FIRST_SEED, FIRST_SEED + SEEDS, SEEDS_PER_CASE))
+def test_every_property_holds_and_coverage_reports_only_known_probes(first: int) -> None:
+    counts: Counter[str] = Counter()
+    for seed in range(first, first + SEEDS_PER_CASE):
         result = simulate(seed)
         assert result.failure is None, f"seed {seed} fails {result.failure}"
         assert result.simulated_s >= 8.0
+        counts.update(result.coverage)
+    assert set(counts) <= set(COVERAGE_DESCRIPTIONS)
+    assert counts["elections"] > SEEDS_PER_CASE
+    assert counts["operations"] > SEEDS_PER_CASE * 40
 
 
 @pytest.mark.parametrize(
@@ -94,15 +101,6 @@ def test_candidate_may_learn_of_voter_removal_in_iteration_that_requests_votes()
 def test_history_with_many_identical_concurrent_reads_is_checked_quickly() -> None:
     """Regression test: the checker tried every order of twelve identical reads and never finished."""
     assert simulate(7666350).failure is None
-
-
-def test_coverage_reports_only_known_probes() -> None:
-    counts: Counter[str] = Counter()
-    for seed in range(5):
-        counts.update(simulate(seed).coverage)
-    assert set(counts) <= set(COVERAGE_DESCRIPTIONS)
-    assert counts["elections"] > 5
-    assert counts["operations"] > 5 * 40
 
 
 def test_same_seed_gives_same_run() -> None:
@@ -170,10 +168,11 @@ class PreviousEntryUnchecked(Rules):
         return prev_log.index <= log.last_index
 
 
-@pytest.mark.parametrize("rules", [NoLogCheckOnVotes(), PreviousEntryUnchecked()], ids=lambda r: type(r).__name__)
-def test_broken_rule_is_caught_by_external_check(rules: Rules) -> None:
-    components = NodeComponents(rules=rules, assertions=NoAssertions())
-    failures = (simulate(seed, parts=components).failure for seed in range(200))
+@pytest.mark.parametrize(("rules", "first_seed"), [(NoLogCheckOnVotes, 21), (PreviousEntryUnchecked, 0)])
+def test_broken_rule_is_caught_by_external_check(rules: type[Rules], first_seed: int) -> None:
+    """The first seed once caught the rule. It only saves time."""
+    components = NodeComponents(rules=rules(), assertions=NoAssertions())
+    failures = (simulate(seed, parts=components).failure for seed in range(first_seed, first_seed + 200))
     assert next(failure for failure in failures if failure is not None).from_outside
 
 

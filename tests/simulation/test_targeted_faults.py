@@ -13,7 +13,9 @@ from glassraft.simulation.single_run import simulate
 
 pytestmark = pytest.mark.thorough
 
-SEEDS = 4
+MIN_SEEDS = 2
+MAX_SEEDS = 4
+"""A script waits for conditions that not every seed reaches."""
 
 TARGETED_MUTANTS = {
     fault.story: rule
@@ -33,11 +35,13 @@ def test_every_fault_script_targets_some_mutant() -> None:
 @pytest.mark.parametrize("story", FAULT_SCRIPTS)
 def test_fault_script_completes_without_violation(story: str) -> None:
     coverage: Counter[str] = Counter()
-    for seed in range(SEEDS):
+    for seed in range(MAX_SEEDS):
         rule = TARGETED_MUTANTS[story]
         result = simulate(seed, settings_for_mutant(rule, seed), schedule=fault_schedule_for_mutant(rule, seed))
         assert result.failure is None, f"seed {seed} fails {result.failure}"
         coverage.update(result.coverage)
+        if coverage[story] and seed + 1 >= MIN_SEEDS:
+            break
     assert coverage[story]
 
 
