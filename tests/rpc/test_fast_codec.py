@@ -1,14 +1,18 @@
 """Tests of the codec's fast path: it must either agree with the XML parser or leave the message to the parser."""
 
 import random
+from collections.abc import Iterator
 from typing import Any
 
 import pytest
-from hypothesis import assume, given
+from hypothesis import given
 from hypothesis import strategies as st
 
 from glassraft.rpc import codec, fast_codec
 from glassraft.rpc.codec import MalformedMessage, decode_call, decode_reply, encode_call, encode_reply
+
+CORRUPTIONS_PER_MESSAGE = 400
+"""The fast path rejects most corrupted messages, and a corruption is much cheaper than a new example."""
 
 texts = st.text(st.characters(min_codepoint=32, max_codepoint=126), max_size=30) | st.sampled_from(
     ['{"a":"<b>&amp;"}', "&lt;", "&amp;lt;", "&", "]]>", "\t", "\r\n", "é", "<![CDATA[", ""]
@@ -64,6 +68,11 @@ def corrupt(body: bytes, rng: random.Random) -> bytes:
     return bytes(data)
 
 
+def iter_corruptions(body: bytes, rng: random.Random) -> Iterator[bytes]:
+    """Yield corrupted copies of the message that are ASCII, because only those reach the fast path."""
+    return filter(bytes.isascii, (corrupt(body, rng) for _ in range(CORRUPTIONS_PER_MESSAGE)))
+
+
 @pytest.mark.thorough
 @given(calls)
 def test_decoded_call_matches_parser(call: tuple[str, tuple[Any, ...]]) -> None:
@@ -81,21 +90,19 @@ def test_decoded_reply_matches_parser(reply: dict[str, Any]) -> None:
 
 
 @pytest.mark.thorough
-@given(calls, st.randoms(use_true_random=False))
+@given(calls, st.randoms(use_true_random=True))
 def test_fast_path_matches_parser_on_corrupted_calls(call: tuple[str, tuple[Any, ...]], chance: random.Random) -> None:
-    body = corrupt(encode_call(*call), chance)
-    decoded = fast_codec.try_decode_call(body.decode("ascii")) if body.isascii() else None
-    assume(decoded is not None)
-    assert repr(decoded) == repr(decode_with_parser(body))
+    for body in iter_corruptions(encode_call(*call), chance):
+        if (decoded := fast_codec.try_decode_call(body.decode("ascii"))) is not None:
+            assert repr(decoded) == repr(decode_with_parser(body)), body
 
 
 @pytest.mark.thorough
-@given(replies, st.randoms(use_true_random=False))
+@given(replies, st.randoms(use_true_random=True))
 def test_fast_path_matches_parser_on_corrupted_replies(reply: dict[str, Any], chance: random.Random) -> None:
-    body = corrupt(encode_reply(reply), chance)
-    decoded = fast_codec.try_decode_reply(body.decode("ascii")) if body.isascii() else None
-    assume(decoded is not None)
-    assert repr((None, [decoded])) == repr(decode_with_parser(body))
+    for body in iter_corruptions(encode_reply(reply), chance):
+        if (decoded := fast_codec.try_decode_reply(body.decode("ascii"))) is not None:
+            assert repr((None, [decoded])) == repr(decode_with_parser(body)), body
 
 
 def test_heartbeat_reply_with_a_status_report_uses_the_fast_path() -> None:
