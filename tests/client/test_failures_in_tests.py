@@ -13,6 +13,7 @@ import pytest
 import glassraft
 from glassraft import AsyncJobQueue, BadArgument, Cancel, JobFailed, JobQueue, NotFinished, Snooze, current_job, task
 from glassraft.client import stalled_waits
+from glassraft.jobqueue.machine.jobs import releases
 from glassraft.testing import ManualClock, drain
 
 
@@ -125,7 +126,10 @@ def test_skipping_a_child_s_delay_does_not_expire_its_inline_parent(timeout, chi
 
 
 @pytest.mark.thorough
-def test_job_that_dies_from_snoozing_is_logged_and_raised(caplog: pytest.LogCaptureFixture) -> None:
+def test_job_that_dies_from_snoozing_is_logged_and_raised(
+    caplog: pytest.LogCaptureFixture, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(releases, "MAX_RELEASES_BEFORE_JOB_DIES", 20)
     with JobQueue.inline(raise_errors=True) as queue, pytest.raises(JobFailed, match="dead"):
         queue.submit("ends", "snooze")
     assert [record.levelname for record in caplog.records] == ["ERROR"]

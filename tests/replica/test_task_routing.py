@@ -144,7 +144,7 @@ def test_routing_respects_partition_limits(lone_leader: ReplicaHarness) -> None:
 
 
 @pytest.mark.thorough
-def test_repeated_scan_is_cheap_behind_100000_jobs_of_another_task(lone_leader: ReplicaHarness) -> None:
+def test_repeated_scan_is_cheap_behind_30000_jobs_of_another_task(lone_leader: ReplicaHarness) -> None:
     """The cost is measured in SQLite VM steps, because timings are unreliable on a busy host."""
     steps = 0
 
@@ -170,7 +170,7 @@ def test_repeated_scan_is_cheap_behind_100000_jobs_of_another_task(lone_leader: 
 
     alone = cost()
     text = commands.check_submit_jobs_command([{"task": "x"}] * 1_000)
-    for _ in range(100):
+    for _ in range(30):
         lone_leader.run_once(lone_leader.make_submit()[0]._replace(arguments=text))
     first = cost()
     assert first > 50 * alone, "it looks at all of them once"

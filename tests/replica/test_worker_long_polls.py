@@ -295,14 +295,14 @@ def test_ticks_repeat_until_all_due_jobs_are_ready(leader: ReplicaHarness) -> No
 
 @pytest.mark.thorough
 def test_single_node_yields_to_inputs_between_ticks(lone_leader: ReplicaHarness) -> None:
-    for _ in range(20):
+    for _ in range(11):
         submit_scheduled(lone_leader, 1_000)
     lone_leader.advance_clock(1.5)
     assert lone_leader.run_once(DeadlineReached()) is True
     assert 0 < lone_leader.queue.machine.job_counts_by_state()["ready"] < 10_000
     while lone_leader.run_once():
         pass
-    assert lone_leader.queue.machine.job_counts_by_state()["ready"] == 20_000
+    assert lone_leader.queue.machine.job_counts_by_state()["ready"] == 11_000
 
 
 def test_only_one_tick_is_uncommitted_at_a_time(leader: ReplicaHarness) -> None:

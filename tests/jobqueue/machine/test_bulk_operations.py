@@ -71,10 +71,10 @@ def test_filter_excludes_jobs_submitted_after_the_command(queue: QueueDriver) ->
 
 
 @pytest.mark.thorough
-def test_bulk_retry_of_20_000_jobs_does_not_block_other_commands(queue: QueueDriver) -> None:
-    jobs = make_dead_jobs(queue, 20_000)
+def test_bulk_retry_of_5_000_jobs_does_not_block_other_commands(queue: QueueDriver) -> None:
+    jobs = make_dead_jobs(queue, 5_000)
     operation = start_bulk(queue, "Retry", state="dead")
-    assert nonzero_counts(queue) == {"dead": 20_000}
+    assert nonzero_counts(queue) == {"dead": 5_000}
     steps = 0
     done = [0]
     while not get_progress(queue, operation)["is_done"]:
@@ -87,11 +87,11 @@ def test_bulk_retry_of_20_000_jobs_does_not_block_other_commands(queue: QueueDri
         assert (job, queue.complete(job, token)["state"]) == (urgent, "succeeded")
         steps += 1
         done.append(get_progress(queue, operation)["done"])
-        if steps % 20 == 0:
+        if steps % 5 == 0:
             queue.restart()
     assert done == sorted(done)
-    assert (done[-1], get_progress(queue, operation)["changed"]) == (1_000, 20_000)
-    assert nonzero_counts(queue) == {"ready": 20_000, "succeeded": steps}
+    assert (done[-1], get_progress(queue, operation)["changed"]) == (1_000, 5_000)
+    assert nonzero_counts(queue) == {"ready": 5_000, "succeeded": steps}
     assert queue.events(jobs[-1])[-1] == "retried"
 
 

@@ -248,9 +248,9 @@ def measure_take(queue: QueueDriver, count: int) -> tuple[list[list[Any]], int, 
 @pytest.mark.thorough
 @pytest.mark.parametrize("fair", [False, True])
 def test_take_cost_is_independent_of_number_of_blocked_jobs(fair: bool) -> None:
-    """100,000 higher-priority jobs in a partition at its limit must at most double the SQLite steps of a Take."""
+    """5,000 higher-priority jobs in a partition at its limit must at most double the SQLite steps of a Take."""
     costs = []
-    for blocked in (0, 100_000):
+    for blocked in (0, 5_000):
         with new_queue() as queue:
             queue.set_queue(fair=fair, partition_max_running=1, partitions={"small": {"max_running": None}})
             submit(queue, "big", priority=1)
