@@ -82,8 +82,8 @@ def simulate_single_node(seed: int) -> Result:
     return simulate(seed, settings)
 
 
-def first_violated_property() -> str:
-    failures = (simulate_single_node(seed).failure for seed in range(MAX_SEEDS))
+def first_violated_property(first_seed: int = 0) -> str:
+    failures = (simulate_single_node(seed).failure for seed in range(first_seed, first_seed + MAX_SEEDS))
     return next(failure.property for failure in failures if failure is not None)
 
 
@@ -149,4 +149,5 @@ def test_broken_worker_rule_exceeds_bound(monkeypatch: pytest.MonkeyPatch, rule:
 def test_long_poll_that_records_starts_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:
     encode = commands.check_claim_jobs_command
     monkeypatch.setattr(commands, "check_claim_jobs_command", lambda *arguments, start: encode(*arguments, start=True))
-    assert first_violated_property() == "An abandoned long poll costs no attempt"
+    # Few seeds abandon a long poll. Starting at one that does only saves time.
+    assert first_violated_property(first_seed=42) == "An abandoned long poll costs no attempt"

@@ -26,6 +26,14 @@ from glassraft.simulation.scenario.broken_rule_comparison import (
 LIVENESS_MUTANT = "newer-terms-ignored"
 """The mutant that violates only liveness: it never elects a leader, so it breaks no safety property."""
 
+SLOWEST_SEARCHES = {
+    "votes-counted-twice",
+    "every-append-truncates",
+    "old-votes-count",
+    "older-terms-committed-by-counting",
+}
+"""The mutants that take the model checker longest. test_exhaustive_edited_source.py also finds the last two."""
+
 
 def load_script(name: str) -> str:
     return strip_transcript_output(lesson_path_for_broken_rule(name).read_text(encoding="utf-8"))
@@ -74,8 +82,13 @@ def test_script_found_by_shrinking_is_minimal(name: str) -> None:
     assert minimise_script(text, BrokenRuleLessonHeader.parse(text).violated_property) == text
 
 
-@pytest.mark.thorough
-@pytest.mark.parametrize("name", SEARCH_BOUNDS_BY_MUTANT)
+@pytest.mark.parametrize(
+    "name",
+    [
+        pytest.param(name, marks=pytest.mark.lengthy if name in SLOWEST_SEARCHES else pytest.mark.thorough)
+        for name in SEARCH_BOUNDS_BY_MUTANT
+    ],
+)
 def test_claimed_shortest_length_matches_model_checker(name: str) -> None:
     result = find_shortest_counterexample(name)
     if name == LIVENESS_MUTANT:

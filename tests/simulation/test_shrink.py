@@ -47,7 +47,7 @@ def test_shrink_keeps_faults_that_failure_needs() -> None:
 
 @pytest.mark.thorough
 def test_transcript_ends_with_violated_property() -> None:
-    shrunk = shrink(find_failing_case("votes-twice"), max_runs=30)
+    shrunk = shrink(find_failing_case("votes-twice", first=2000), max_runs=30)
     assert shrunk is not None
     lines = format_shrunk_transcript(shrunk).splitlines()
     assert lines[-1].startswith("broken at ")
@@ -58,5 +58,5 @@ def test_transcript_ends_with_violated_property() -> None:
 
 @pytest.mark.thorough
 def test_shrink_returns_none_for_passing_seed() -> None:
-    plan = draw_run_inputs(0)
-    assert shrink(SimulationCase(0, plan.settings, plan.schedule)) is None
+    plan = draw_run_inputs(3)
+    assert shrink(SimulationCase(3, plan.settings, plan.schedule)) is None

@@ -13,8 +13,8 @@ from glassraft.simulation.single_run import draw_run_inputs, simulate
 EXPECTED_PROPERTIES = ("No job starves while a suitable worker is idle", "Every job is finished")
 
 
-def iter_specialised_seeds() -> Iterator[int]:
-    return (seed for seed in range(1, 400) if draw_run_inputs(seed).settings.specialised_workers)
+def iter_specialised_seeds(first: int = 1) -> Iterator[int]:
+    return (seed for seed in range(first, first + 400) if draw_run_inputs(seed).settings.specialised_workers)
 
 
 @pytest.mark.thorough
@@ -40,6 +40,7 @@ def test_leader_that_skips_newly_ready_jobs_is_detected() -> None:
         patch.object(worker_task_matching, "MIN_ROWS_SCANNED_TO_SAVE_CURSOR", 1),
         patch.object(ClaimableJobFinder, "_add_ready_jobs_to_scan_cursors", lambda self: None),
     ):
-        failures = (simulate(seed).failure for seed in iter_specialised_seeds())
+        seeds = iter_specialised_seeds(first=33)  # Starting at a seed that once caught it only saves time.
+        failures = (simulate(seed).failure for seed in seeds)
         found = next(islice((failure for failure in failures if failure is not None), 1))
     assert found.property in EXPECTED_PROPERTIES
