@@ -26,13 +26,8 @@ from glassraft.simulation.scenario.broken_rule_comparison import (
 LIVENESS_MUTANT = "newer-terms-ignored"
 """The mutant that violates only liveness: it never elects a leader, so it breaks no safety property."""
 
-SLOWEST_SEARCHES = {
-    "votes-counted-twice",
-    "every-append-truncates",
-    "old-votes-count",
-    "older-terms-committed-by-counting",
-}
-"""The mutants that take the model checker longest. test_exhaustive_edited_source.py also finds the last two."""
+SLOWEST_SEARCHES = {"votes-counted-twice", "every-append-truncates", "old-votes-count"}
+"""The mutants that take the model checker longest. Other tests search with five nodes and with late messages."""
 
 
 def load_script(name: str) -> str:
