@@ -13,6 +13,12 @@ from tests.support.browser import TIMEOUT_MS
 if TYPE_CHECKING:
     from playwright.sync_api import Frame, Locator, LocatorAssertions, Page
 
+REPLACE_PYTHON = """window.Worker = class {
+  constructor() { window.receive = (message) => this.onmessage({ data: [JSON.stringify(message)] }); }
+  postMessage() {}
+};"""
+"""An initial script that keeps Python from loading. The page then gets its messages from `receive`."""
+
 _CHANGE_FRAGMENT = """(fragment) => new Promise((resolve) => {
   addEventListener("popstate", () => resolve(), { once: true });
   location.assign(`#${fragment}`);

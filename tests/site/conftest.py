@@ -1,4 +1,4 @@
-"""One built site for all tests of the website, and a browser for each module."""
+"""One built site and one browser for all tests of the website."""
 
 import math
 import subprocess
@@ -17,6 +17,9 @@ from tests.support.site import build_or_skip
 if TYPE_CHECKING:
     from playwright.sync_api import Browser
 
+OPTIMISE_ONLY_HOT_CODE = "--js-flags=--wasm-tiering-budget=1000000000"
+"""Most pages close before V8's optimisation of Pyodide has paid off."""
+
 
 @pytest.fixture(autouse=True)
 def _uninterrupted_ticks(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -24,9 +27,10 @@ def _uninterrupted_ticks(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(surface, "TICK_BUDGET_S", math.inf)
 
 
-@pytest.fixture(scope="module")
+@pytest.fixture(scope="package")
 def chromium() -> Iterator["Browser"]:
-    with launch_chromium() as browser:
+    """A browser that ends with this directory's tests, because Playwright's event loop would disturb others."""
+    with launch_chromium(OPTIMISE_ONLY_HOT_CODE) as browser:
         yield browser
 
 

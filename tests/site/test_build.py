@@ -5,12 +5,14 @@ import json
 import os
 import re
 import shutil
+from functools import cache
 from pathlib import Path
 
 import pytest
 
 from glassraft.errors import GlassraftError
-from glassraft.site import build
+from glassraft.learning.translations import ENGLISH_TRANSLATOR
+from glassraft.site import build, first_picture
 from glassraft.site.__main__ import main
 from glassraft.site.build import read_python_licence
 from glassraft.site.build_cache import CACHE_ENV_VAR, cached_directory, read_files
@@ -87,9 +89,14 @@ def test_recorded_steps_have_the_texts_that_their_links_open_and_four_pictures()
     assert all(b"leader" in picture.lower() for picture in pictures)
 
 
-@pytest.mark.thorough
-@pytest.mark.lengthy
-def test_every_step_of_every_lesson_is_recorded() -> None:
+@pytest.mark.parametrize(
+    "variants", [pytest.param("one", marks=pytest.mark.thorough), pytest.param("all", marks=pytest.mark.lengthy)]
+)
+def test_every_step_of_every_lesson_is_recorded(variants: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    if variants == "one":  # The previous test has all languages, themes and sizes.
+        monkeypatch.setattr(first_picture, "load_translators", lambda _: [ENGLISH_TRANSLATOR])
+        monkeypatch.setattr(first_picture, "THEMES_BY_SUFFIX", {"": first_picture.THEMES_BY_SUFFIX[""]})
+        monkeypatch.setattr(first_picture, "LESSON_SIZES_BY_SUFFIX", {"": first_picture.LESSON_SIZES_BY_SUFFIX[""]})
     lessons = [json.loads(content) for name, content in render_lesson_pictures().items() if name.endswith(".json")]
     assert len(lessons) > 20
     for lesson in lessons:
@@ -152,6 +159,7 @@ def test_edit_renames_only_the_directory_of_the_app(
     def hashed_directories(site: Path) -> set[str]:
         return {path.name for path in site.glob("*-*") if path.is_dir()}
 
+    monkeypatch.setattr(build, "render_lesson_pictures", cache(render_lesson_pictures))  # Both builds need the same.
     build.build_site(tmp_path / "site", docs=False, pictured_lessons=PICTURED_LESSONS)
     assert read_files(tmp_path / "site", "**/*") == read_files(site_directory, "**/*")
 

@@ -1,12 +1,16 @@
 """No text of any lesson step is clipped or overlapped, on a laptop, on a projector or on a phone.
 
-Every lesson is played in this process, and every step is checked before and after it runs. The HTML test passes the
-messages of those runs to the page's own scripts in Chromium, which is much faster than running Python there.
+Every lesson is played once in this process, and every step is checked before and after it runs. The HTML test passes
+the messages of that run to the page's own scripts in Chromium, which is much faster than running Python there. The
+run's pictures are also compared with those of the translated lesson.
 """
 
 import json
+import math
 from collections import defaultdict
 from collections.abc import Iterator
+from contextlib import ExitStack
+from typing import NamedTuple
 
 import pytest
 
@@ -16,6 +20,7 @@ from glassraft.gui.scene.lessons import lesson
 from glassraft.gui.state.lesson_text import describe_lesson
 from glassraft.site.app import surface
 from tests.gui.text_fit import find_text_problems, measure_widest_font
+from tests.site.browsing import REPLACE_PYTHON
 from tests.site.lesson_steps import LAPTOP, LESSONS, PHONE, PROJECTOR, play, set_viewport
 from tests.site.visitor import Visitor
 from tests.support.browser import open_page
@@ -71,17 +76,59 @@ FIND_HTML_PROBLEMS = """([steps, minFontSize]) => {
   return problems;
 }"""
 
-REPLACE_PYTHON = """window.Worker = class {
-  constructor() { window.receive = (message) => this.onmessage({ data: [JSON.stringify(message)] }); }
-  postMessage() {}
-};"""
+
+class Playthrough(NamedTuple):
+    """What a lesson has shown, before and after each of its steps."""
+
+    fragment: str
+    drawn_problems: list[tuple[str, str]]
+    steps_by_viewport: dict[tuple[int, int], list[tuple[str, str, list[dict]]]]
+    """The address, the view and the messages to the page of each step."""
+    laptop_pictures: list[dict[str, object]]
 
 
-@pytest.fixture(autouse=True)
-def _wide_fonts_and_no_waiting(monkeypatch: pytest.MonkeyPatch) -> None:
+@pytest.fixture(scope="module", autouse=True)
+def _wide_fonts_and_no_waiting() -> Iterator[None]:
     fonts_by_css = {css: name for name, css in surface.CSS_FONTS.items()}
-    monkeypatch.setattr(FakePage, "measure", lambda _, text, css: measure_widest_font(text, fonts_by_css[css]))
-    monkeypatch.setattr(surface, "EARLY_S", 60.0)  # Every tick draws a frame.
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(FakePage, "measure", lambda _, text, css: measure_widest_font(text, fonts_by_css[css]))
+        patch.setattr(surface, "EARLY_S", 60.0)  # Every tick draws a whole frame.
+        patch.setattr(surface, "TICK_BUDGET_S", math.inf)
+        yield
+
+
+@pytest.fixture(scope="module")
+def playthrough(request: pytest.FixtureRequest) -> Playthrough:
+    """A run of the lesson whose address is the parameter. pytest groups the tests that share it."""
+    played = Playthrough(request.param, [], defaultdict(list), [])
+    for visitor, step in play(played.fragment):
+        for viewport in MIN_FONT_SIZES:
+            set_viewport(visitor, *viewport)
+            paint, place, text = map(visitor.page.last, ("paint", "lesson_place", "lesson"))
+            view = visitor.app.router.address.view
+            played.steps_by_viewport[viewport].append((step, view, [paint | {"shapes": {}}, place, text]))
+            if played.fragment not in RULES:
+                played.drawn_problems.extend((each, step) for each in find_problems_in_panels(visitor, viewport))
+            if played.fragment in LESSONS and viewport == LAPTOP:
+                played.laptop_pictures.append(describe_picture(visitor))
+        if played.fragment not in RULES:
+            for width, height in (LAPTOP, PROJECTOR):
+                found = find_problems_on_desktop(visitor, (width, height))
+                played.drawn_problems.extend((f"in Tk at {width} x {height}, {each}", step) for each in found)
+    return played
+
+
+@pytest.fixture(scope="module")
+def pages(chromium, site_url):
+    """A page without Python for each viewport."""
+    with ExitStack() as stack:
+        opened = {}
+        for width, height in MIN_FONT_SIZES:
+            options = {"viewport": {"width": width, "height": height}, "has_touch": width < 500}
+            page = opened[width, height] = stack.enter_context(open_page(chromium, site_url, **options))
+            page.add_init_script(REPLACE_PYTHON)
+            page.goto("")
+        yield opened
 
 
 def assert_no_problems(problems: list[tuple[str, str]]) -> None:
@@ -92,6 +139,12 @@ def assert_no_problems(problems: list[tuple[str, str]]) -> None:
     if steps:
         lines = (f"{found[0]}: {problem} ({len(found)} in all)" for problem, found in steps.items())
         pytest.fail("\n".join(lines), pytrace=False)
+
+
+def find_problems_in_panels(visitor: Visitor, viewport: tuple[int, int]) -> Iterator[str]:
+    for name, panel in visitor.app.surface.panels.items():
+        for problem in find_text_problems(panel.display_list, panel.box.width, panel.box.height):
+            yield f"at {viewport[0]} x {viewport[1]}, in the panel {name!r}, {problem}"
 
 
 def find_problems_on_desktop(visitor: Visitor, size: tuple[int, int]) -> Iterator[str]:
@@ -107,38 +160,41 @@ def find_problems_on_desktop(visitor: Visitor, size: tuple[int, int]) -> Iterato
         yield f"the text fits only at {FONTS[font].size * zoom:g} px; shorten it"
 
 
-@pytest.mark.parametrize("fragment", mostly_thorough([*LESSONS, "lesson=86&lang=Deutsch"], "lesson=1"))
-def test_no_drawn_text_is_clipped_or_overlapped(fragment: str) -> None:
+def describe_picture(visitor: Visitor) -> dict[str, object]:
+    """Return each panel's box and shapes, except for the texts that are translated."""
+    picture: dict[str, object] = {"panel on a phone": visitor.page.last("lesson")["content"]["panel"]}
+    for name, panel in visitor.app.surface.panels.items():
+        shapes = [shape for shape in panel.display_list.shapes if (name, shape.key) != ("header", "label")]
+        if visitor.window.shows_queues:  # That picture has translated labels, which determine the sizes of its shapes.
+            picture[name] = panel.box, [shape.key for shape in shapes if not isinstance(shape, Text)]
+        else:
+            picture[name] = panel.box, shapes
+    return picture
+
+
+@pytest.mark.parametrize(
+    "playthrough", mostly_thorough([*LESSONS, "lesson=86&lang=Deutsch"], "lesson=1"), indirect=True
+)
+def test_no_drawn_text_is_clipped_or_overlapped(playthrough: Playthrough) -> None:
+    assert_no_problems(playthrough.drawn_problems)
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("playthrough", [*LESSONS, *RULES], indirect=True)
+def test_no_html_text_is_clipped_overlapped_or_small_and_none_hides_its_panel(playthrough: Playthrough, pages) -> None:
     problems = []
-    for visitor, step in play(fragment):
-        for width, height in MIN_FONT_SIZES:
-            set_viewport(visitor, width, height)
-            for name, panel in visitor.app.surface.panels.items():
-                found = find_text_problems(panel.display_list, panel.box.width, panel.box.height)
-                problems += [(f"at {width} x {height}, in the panel {name!r}, {each}", step) for each in found]
-        for size in (LAPTOP, PROJECTOR):
-            problems += [
-                (f"in Tk at {size[0]} x {size[1]}, {each}", step) for each in find_problems_on_desktop(visitor, size)
-            ]
+    for (width, height), steps in playthrough.steps_by_viewport.items():
+        found = pages[width, height].evaluate(FIND_HTML_PROBLEMS, [json.dumps(steps), MIN_FONT_SIZES[width, height]])
+        problems += [(f"at {width} x {height}, {problem}", step) for problem, step in found]
     assert_no_problems(problems)
 
 
 @pytest.mark.thorough
-def test_no_html_text_is_clipped_overlapped_or_small_and_none_hides_its_panel(chromium, site_url):
-    steps = defaultdict(list)
-    for fragment in (*LESSONS, *RULES):
-        for visitor, step in play(fragment):
-            for width, height in MIN_FONT_SIZES:
-                set_viewport(visitor, width, height)
-                paint, place, text = map(visitor.page.last, ("paint", "lesson_place", "lesson"))
-                steps[width, height].append(
-                    (step, visitor.app.router.address.view, [paint | {"shapes": {}}, place, text])
-                )
-    problems = []
-    for (width, height), recorded in steps.items():
-        with open_page(chromium, site_url, viewport={"width": width, "height": height}, has_touch=width < 500) as page:
-            page.add_init_script(REPLACE_PYTHON)
-            page.goto("")
-            found = page.evaluate(FIND_HTML_PROBLEMS, [json.dumps(recorded), MIN_FONT_SIZES[width, height]])
-            problems += [(f"at {width} x {height}, {problem}", step) for problem, step in found]
-    assert_no_problems(problems)
+@pytest.mark.parametrize("playthrough", LESSONS, indirect=True)
+def test_every_german_step_has_the_english_picture(playthrough: Playthrough) -> None:
+    """The desktop draws the same panels as the page."""
+    translated = play(f"{playthrough.fragment}&lang=Deutsch")
+    for (visitor, step), original in zip(translated, playthrough.laptop_pictures, strict=True):
+        assert visitor.window.guide.translate.language == "Deutsch"
+        set_viewport(visitor, *LAPTOP)
+        assert describe_picture(visitor) == original, step

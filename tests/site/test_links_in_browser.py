@@ -15,7 +15,7 @@ import pytest
 from glassraft.gui.scenario_files import record_scenario
 from glassraft.playground.playground import Playground
 from glassraft.site.app.playground_links import encode_steps
-from tests.site.browsing import go_to, locate, state, texts, wait_for
+from tests.site.browsing import REPLACE_PYTHON, go_to, locate, state, texts, wait_for
 from tests.site.visitor import PAUSED_PLAYGROUND
 from tests.support.browser import TIMEOUT_MS, open_page
 
@@ -243,8 +243,9 @@ def test_progress_survives_damage_another_tab_and_a_reload(page):
     wait_for(lambda: stored().get("lesson 3", {}).get("step") == 1)
     with closing(page.context.new_page()) as other:
         page.evaluate(REMEMBER_STORAGE_EVENT)
-        go_to(other, "lesson=4")
-        other.locator("#lesson-next").click()
+        other.add_init_script(REPLACE_PYTHON)
+        other.goto("")
+        other.evaluate("receive({ kind: 'save_progress', changes: { 'lesson 4': { step: 1 } } })")
         page.wait_for_function("() => window.storedByOtherTab?.includes('lesson 4')")
     go(page, "lesson=4", "lesson")
     wait_for_fragment(page, "lesson=4&step=2")

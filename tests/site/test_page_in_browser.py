@@ -7,6 +7,7 @@ import re
 
 import pytest
 
+from glassraft.site.app.playground_links import encode_steps
 from tests.site.browsing import expect, go_to, locate, state, texts, wait_for
 from tests.support.browser import open_page
 
@@ -14,6 +15,10 @@ pytestmark = pytest.mark.thorough
 
 PHONE = {"viewport": {"width": 390, "height": 664}, "has_touch": True, "is_mobile": True, "reduced_motion": "reduce"}
 DESKTOP = {"viewport": {"width": 1360, "height": 860}, "reduced_motion": "reduce"}
+
+TWO_FAILOVERS = "playground=" + encode_steps(
+    ["cluster 5", "timeout n1", "crash n1", "timeout n2", "restart n1", "crash n2", "timeout n3"]
+)
 
 FIND_OVERFLOW = """() => [...document.querySelectorAll("html, main, #surface, #contents, #lesson-body")]
     .filter((each) => each.scrollWidth > each.clientWidth + 1 || each.clientWidth > screen.width)
@@ -25,17 +30,48 @@ CLUSTER_BACKGROUND = """() => {
     return pixel.getImageData(0, 0, 1, 1).data.slice(0, 3).join(", ");
 }"""
 
+SET_HIDDEN = """(value) => {
+    Object.defineProperty(document, "hidden", { value, configurable: true });
+    document.dispatchEvent(new Event("visibilitychange"));
+}"""
+
 
 @pytest.fixture(scope="module")
-def phone(chromium, site_url):
+def shared_phone(chromium, site_url):
     with open_page(chromium, site_url, **PHONE) as page:
         yield page
 
 
 @pytest.fixture(scope="module")
-def desktop(chromium, site_url):
+def shared_desktop(chromium, site_url):
     with open_page(chromium, site_url, **DESKTOP) as page:
         yield page
+
+
+@pytest.fixture
+def phone(shared_phone):
+    yield from lend(shared_phone, PHONE)
+
+
+@pytest.fixture
+def desktop(shared_desktop):
+    yield from lend(shared_desktop, DESKTOP)
+
+
+def lend(page, options):
+    """Yield a shared page, and then restore its size. Between its tests it is hidden, so that it needs no CPU time."""
+    page.evaluate(SET_HIDDEN, False)
+    yield page
+    page.evaluate(SET_HIDDEN, True)
+    page.set_viewport_size(options["viewport"])
+
+
+def change_motion_preference(page, preference):
+    """Change the system's preference, and wait until the page has noticed."""
+    page.evaluate("""window.changed = new Promise((resolve) =>
+        matchMedia("(prefers-reduced-motion)").addEventListener("change", resolve)), null""")
+    page.emulate_media(reduced_motion=preference)
+    page.evaluate("window.changed.then(() => new Promise(requestAnimationFrame))")
 
 
 def tab_to(page, locator):
@@ -143,11 +179,15 @@ def test_submission_brings_its_steps_into_view_on_a_phone(phone):
         expect(phone.locator(f"canvas[data-panel={panel}]")).to_be_in_viewport(ratio=0.99)
 
 
-def test_playground_shows_its_controls_and_its_instruction_on_the_first_screen_of_a_phone(chromium, site_url):
-    with open_page(chromium, site_url, **PHONE | {"reduced_motion": "no-preference"}) as page:
-        go_to(page, "playground")
-        wait_for(lambda: "Tap “Submit a job”" in texts(page, "tabs"))
-        controls, summary = (page.locator(f"canvas[data-panel={name}]").bounding_box() for name in ("time", "tabs"))
+def test_playground_shows_its_controls_and_its_instruction_on_the_first_screen_of_a_phone(phone):
+    go_to(phone, "glossary")
+    change_motion_preference(phone, "no-preference")
+    try:
+        go_to(phone, "playground")
+        wait_for(lambda: "Tap “Submit a job”" in texts(phone, "tabs"))
+        controls, summary = (phone.locator(f"canvas[data-panel={name}]").bounding_box() for name in ("time", "tabs"))
+    finally:
+        change_motion_preference(phone, "reduce")
     assert controls["y"] < summary["y"] < PHONE["viewport"]["height"] - 100
 
 
@@ -298,18 +338,22 @@ def test_dark_mode_follows_the_system_while_a_lesson_is_open(desktop):
         desktop.wait_for_function(f"(colour) => ({CLUSTER_BACKGROUND})() === colour", arg=colour)
 
 
-def test_lesson_grows_on_a_projector_and_follows_the_zoom_of_the_browser(chromium, site_url):
-    with open_page(chromium, site_url, viewport={"width": 1920, "height": 1080}, reduced_motion="reduce") as page:
-        go_to(page, "lesson=6&step=5")
-        text, tabs = page.locator("#lesson-text"), page.locator("canvas[data-panel=tabs]")
+def test_lesson_grows_on_a_projector_and_follows_the_zoom_of_the_browser(desktop):
+    desktop.set_viewport_size({"width": 1920, "height": 1080})
+    go_to(desktop, "lesson=6&step=5")
+    text, tabs = desktop.locator("#lesson-text"), desktop.locator("canvas[data-panel=tabs]")
+    expect(text).to_have_css("font-size", "27px")
+    assert desktop.locator("#lesson").bounding_box() == pytest.approx(tabs.bounding_box(), abs=10)
+    desktop.mouse.click(**locate(desktop, "node", 2))
+    expect(desktop.get_by_role("menuitem", name="Kill n2").first).to_have_css("font-size", "19.5px")
+    zoomed_out = {"width": 3840, "height": 2160, "deviceScaleFactor": 0.5, "mobile": False}
+    session = desktop.context.new_cdp_session(desktop)
+    session.send("Emulation.setDeviceMetricsOverride", zoomed_out)
+    try:
+        desktop.wait_for_function("() => document.querySelector('canvas[data-panel=header]').offsetWidth > 3000")
         expect(text).to_have_css("font-size", "27px")
-        assert page.locator("#lesson").bounding_box() == pytest.approx(tabs.bounding_box(), abs=10)
-        page.mouse.click(**locate(page, "node", 2))
-        expect(page.get_by_role("menuitem", name="Kill n2").first).to_have_css("font-size", "19.5px")
-        zoomed_out = {"width": 3840, "height": 2160, "deviceScaleFactor": 0.5, "mobile": False}
-        page.context.new_cdp_session(page).send("Emulation.setDeviceMetricsOverride", zoomed_out)
-        page.wait_for_function("() => document.querySelector('canvas[data-panel=header]').offsetWidth > 3000")
-        expect(text).to_have_css("font-size", "27px")
+    finally:
+        session.detach()
 
 
 def test_first_step_has_no_back_button(desktop):
@@ -320,14 +364,42 @@ def test_first_step_has_no_back_button(desktop):
     expect(desktop.locator("#lesson-next")).to_be_focused()
 
 
-def test_lab_opens_at_the_code_on_a_laptop_and_asks_once_for_persistent_storage(chromium, site_url):
-    with open_page(chromium, site_url, viewport={"width": 1366, "height": 768}) as page:
-        page.add_init_script("window.requests = 0; navigator.storage.persist = async () => ++window.requests;")
-        go_to(page, "lab")
-        expect(page.locator(".cm-line", has_text="def on_election_timeout")).to_be_in_viewport()
-        page.locator(".cm-content").press_sequentially("ab")
-        expect(page.locator("#lab-saved")).to_contain_text("may delete it")
-        assert page.evaluate("window.requests") == 1
+def test_lab_opens_at_the_code_on_a_laptop_and_asks_once_for_persistent_storage(desktop):
+    desktop.set_viewport_size({"width": 1366, "height": 768})
+    go_to(desktop, "glossary")
+    desktop.evaluate("() => { window.requests = 0; navigator.storage.persist = async () => ++window.requests; }")
+    go_to(desktop, "lab")
+    expect(desktop.locator(".cm-line", has_text="def on_election_timeout")).to_be_in_viewport()
+    desktop.locator(".cm-content").press_sequentially("ab")
+    expect(desktop.locator("#lab-saved")).to_contain_text("may delete it")
+    assert desktop.evaluate("window.requests") == 1
+
+
+def test_all_events_are_opened_by_keyboard_and_announced(desktop):
+    go_to(desktop, TWO_FAILOVERS)
+    button = desktop.get_by_role("button", name="All events")
+    desktop.focus("#surface")
+    desktop.keyboard.press("Tab")
+    desktop.keyboard.press("Enter")
+    expect(button).to_have_attribute("aria-expanded", "true")
+    expect(desktop.locator("#picture-notice")).to_contain_text("Action: n1 was killed. n2 was elected")
+    desktop.keyboard.press("Escape")
+    expect(button).to_have_attribute("aria-expanded", "false")
+    expect(button).to_be_focused()
+    go_to(desktop, "")
+    expect(button).to_be_hidden()
+
+
+def test_all_events_are_opened_and_closed_by_touch_on_a_phone(phone):
+    phone.set_viewport_size({"width": 375, "height": 667})
+    go_to(phone, TWO_FAILOVERS)
+    phone.locator("canvas[data-panel=tabs]").scroll_into_view_if_needed()
+    phone.touchscreen.tap(**locate(phone, "all events"))
+    card = phone.locator("canvas[data-panel=overlay]")
+    expect(card).to_be_in_viewport(ratio=0.99)
+    assert "n1 was killed." in texts(phone, "overlay")
+    phone.touchscreen.tap(**locate(phone, "close"))
+    expect(card).to_have_count(0)
 
 
 def test_click_that_ends_the_opening_tap_chooses_no_menu_item(phone):
@@ -347,10 +419,8 @@ def test_reduced_motion_follows_the_system_while_a_lesson_is_open(desktop):
     forward.evaluate("""(button) => new MutationObserver(() => window.labels.push(button.textContent))
         .observe(button, {childList: true})""")
     for preference, is_animated in (("no-preference", True), ("reduce", False)):
-        desktop.evaluate("""window.labels = [], window.changed = new Promise((resolve) =>
-            matchMedia("(prefers-reduced-motion)").addEventListener("change", resolve)), null""")
-        desktop.emulate_media(reduced_motion=preference)
-        desktop.evaluate("window.changed.then(() => new Promise(requestAnimationFrame))")
+        desktop.evaluate("window.labels = []")
+        change_motion_preference(desktop, preference)
         expect(forward).to_have_text("Run this step")
         forward.click()
         expect(forward).to_have_text("Continue")

@@ -11,7 +11,7 @@ from glassraft.gui.drawing.theme import LIGHT_THEME
 from glassraft.gui.surface import KeyPressed, MenuItem, PointerMoved, PointerPressed, PointerReleased, Resized, Scrolled
 from glassraft.site.app.bridge import Bridge
 from glassraft.site.app.surface import BrowserSurface
-from tests.support.browser import launch_chromium, open_page
+from tests.support.browser import open_page
 from tests.support.fake_page import FakePage
 
 pytestmark = pytest.mark.thorough
@@ -92,12 +92,6 @@ class Rig:
         return chosen
 
 
-@pytest.fixture(scope="module")
-def browser():
-    with launch_chromium() as launched:
-        yield launched
-
-
 @contextmanager
 def open_rig(browser, site_url, tabs_top=300, **options):
     with open_page(browser, site_url, **options) as page:
@@ -105,14 +99,14 @@ def open_rig(browser, site_url, tabs_top=300, **options):
 
 
 @pytest.fixture
-def rig(browser, site_url):
-    with open_rig(browser, site_url, device_scale_factor=2) as opened:
+def rig(chromium, site_url):
+    with open_rig(chromium, site_url, device_scale_factor=2) as opened:
         yield opened
 
 
 @pytest.fixture
-def phone(browser, site_url):
-    with open_rig(browser, site_url, 900, has_touch=True, viewport={"width": 390, "height": 700}) as opened:
+def phone(chromium, site_url):
+    with open_rig(chromium, site_url, 900, has_touch=True, viewport={"width": 390, "height": 700}) as opened:
         yield opened
 
 

@@ -5,16 +5,11 @@ import time
 import pytest
 
 from glassraft.gui.windows.playground import PlaygroundWindow
-from glassraft.site.app.playground_links import encode_steps
-from tests.site.browsing import expect, go_to, locate, state, texts, wait_for
+from tests.site.browsing import go_to, locate, state, texts, wait_for
 from tests.site.visitor import PAUSED_PLAYGROUND
 from tests.support.browser import open_page
 
 pytestmark = pytest.mark.thorough
-
-TWO_FAILOVERS = "playground=" + encode_steps(
-    ["cluster 5", "timeout n1", "crash n1", "timeout n2", "restart n1", "crash n2", "timeout n3"]
-)
 
 
 @pytest.fixture(scope="module")
@@ -97,32 +92,3 @@ def test_challenge_counts_moves(page):
     page.keyboard.press("1")
     page.keyboard.press("k")
     wait_for(lambda: "11 of 12 moves left" in texts(page))
-
-
-def test_all_events_are_opened_by_keyboard_and_announced(chromium, site_url):
-    # The shared page remembers that another test has shown the details, which have no list of events.
-    with open_page(chromium, site_url, viewport={"width": 1360, "height": 900}, reduced_motion="reduce") as page:
-        go_to(page, TWO_FAILOVERS)
-        button = page.get_by_role("button", name="All events")
-        page.focus("#surface")
-        page.keyboard.press("Tab")
-        page.keyboard.press("Enter")
-        expect(button).to_have_attribute("aria-expanded", "true")
-        expect(page.locator("#picture-notice")).to_contain_text("Action: n1 was killed. n2 was elected")
-        page.keyboard.press("Escape")
-        expect(button).to_have_attribute("aria-expanded", "false")
-        expect(button).to_be_focused()
-        go_to(page, "")
-        expect(button).to_be_hidden()
-
-
-def test_all_events_are_opened_and_closed_by_touch_on_a_phone(chromium, site_url):
-    with open_page(chromium, site_url, viewport={"width": 375, "height": 667}, has_touch=True) as phone:
-        go_to(phone, TWO_FAILOVERS)
-        phone.locator("canvas[data-panel=tabs]").scroll_into_view_if_needed()
-        phone.touchscreen.tap(**locate(phone, "all events"))
-        card = phone.locator("canvas[data-panel=overlay]")
-        expect(card).to_be_in_viewport(ratio=0.99)
-        assert "n1 was killed." in texts(phone, "overlay")
-        phone.touchscreen.tap(**locate(phone, "close"))
-        expect(card).to_have_count(0)

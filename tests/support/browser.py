@@ -28,8 +28,8 @@ TIMEOUT_MS = 60_000
 
 
 @contextmanager
-def launch_chromium() -> Iterator["Browser"]:
-    """Start Chromium, or skip the test if it or Playwright is missing."""
+def launch_chromium(*options: str) -> Iterator["Browser"]:
+    """Start Chromium with additional command-line options, or skip the test if it or Playwright is missing."""
     try:
         from playwright.sync_api import expect, sync_playwright
     except ImportError:
@@ -39,7 +39,7 @@ def launch_chromium() -> Iterator["Browser"]:
         skip_or_fail("Chromium is missing: apt-get install chromium")
     expect.set_options(timeout=TIMEOUT_MS)
     with sync_playwright() as playwright:
-        browser = playwright.chromium.launch(executable_path=executable, args=CHROMIUM_OPTIONS)
+        browser = playwright.chromium.launch(executable_path=executable, args=[*CHROMIUM_OPTIONS, *options])
         try:
             yield browser
         finally:
