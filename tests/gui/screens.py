@@ -5,6 +5,7 @@ Positions are in logical pixels relative to a panel, and keys are named as in `K
 
 import os
 import subprocess
+import sys
 import threading
 import time
 from collections import Counter
@@ -158,9 +159,10 @@ class TkScreen:
 
     def count_colours(self) -> Counter[bytes]:
         """Take a screenshot, and return the number of pixels of each colour."""
-        command = ["import", "-window", "root", "-depth", "8", "rgb:-"]
+        command = ["import", "-window", "root", "-depth", "8", "rgba:-"]
         shot = subprocess.run(command, env=self._environment, stdout=subprocess.PIPE, check=True).stdout
-        return Counter(shot[offset : offset + 3] for offset in range(0, len(shot), 3))
+        pixels = Counter(memoryview(shot).cast("I"))
+        return Counter({pixel.to_bytes(4, sys.byteorder)[:3]: count for pixel, count in pixels.items()})
 
 
 Screen = RecordingScreen | TkScreen

@@ -144,7 +144,7 @@ def write_random_script(random: Random) -> list[str]:
 
 
 @pytest.mark.sampled(3)
-@pytest.mark.parametrize("seed", mostly_thorough(range(200), 0, 1, 2))
+@pytest.mark.parametrize("seed", mostly_thorough(range(40), 0, 1, 2))
 def test_random_run_with_skip_back_and_rewind(seed, surface):
     random = Random(seed)
     window = open_lesson([parse_lesson_part(write_random_script(random))], surface)

@@ -54,12 +54,17 @@ def find_context(window: SimulatedLessonWindow) -> RenderContext:
     return window._make_render_context(window.panels.boxes["logs"])
 
 
-def play(window: SimulatedLessonWindow) -> Iterator[RenderContext]:
-    """Yield the context of the Logs panel before and after each step, if the panel is shown."""
+def play(window: SimulatedLessonWindow, *views: bool) -> Iterator[RenderContext]:
+    """Yield the context of the Logs panel before and after each step, if the panel is shown.
+
+    `views` are the values of `shows_details` with which each moment is visited.
+    """
     while not window.guide.is_finished:
-        window._update_simple_view()
-        if "logs" in window.panels.boxes and not window.shows_queues:
-            yield find_context(window)
+        for shows_details in views:
+            window.view.shows_details = shows_details
+            window._update_simple_view()
+            if "logs" in window.panels.boxes and not window.shows_queues:
+                yield find_context(window)
         window.next_step()
 
 
@@ -68,19 +73,18 @@ def read_texts(context: RenderContext, prefix: str = "row 1 ") -> list[str]:
     return [shape.text for shape in shapes if isinstance(shape, Text) and shape.key.startswith(prefix)]
 
 
-@pytest.mark.sampled(2)
-@pytest.mark.parametrize("shows_details", [False, True])
 @pytest.mark.parametrize("name", mostly_thorough(SIMULATED, "19_the_poisoned_job"))
-def test_cells_keep_their_size_and_format_within_a_part(open_lesson, name: str, shows_details: bool) -> None:
-    formats_by_part = defaultdict(set)
+def test_cells_keep_their_size_and_format_within_a_part_in_both_views(open_lesson, name: str) -> None:
+    formats_by_part_and_view = defaultdict(set)
     with open_lesson(read_lesson_parts(FILES[name])) as window:
-        window.view.shows_details = shows_details
-        for context in play(window):
+        for context in play(window, False, True):
             logs = find_visible_logs(context)
             part = window.guide.current_step_with_outcome.part_index
-            formats_by_part[part].add((logs.cells, logs.style, logs.shows_names_only))
+            formats_by_part_and_view[part, window.view.shows_details].add(
+                (logs.cells, logs.style, logs.shows_names_only)
+            )
             assert "earlier" not in read_texts(context, "row "), "only a live window can miss an entry"
-    assert {part: formats for part, formats in formats_by_part.items() if len(formats) > 1} == {}
+    assert {key: formats for key, formats in formats_by_part_and_view.items() if len(formats) > 1} == {}
 
 
 @pytest.mark.sampled(2)
@@ -88,8 +92,7 @@ def test_cells_keep_their_size_and_format_within_a_part(open_lesson, name: str, 
 def test_lesson_about_jobs_keeps_their_names_after_many_bookkeeping_entries(open_lesson, write_lesson, shows_details):
     parts = write_lesson("submit c1 n1 paint\ntake w1 n1", "extend w1 n1\n" * 30, "complete w1 n1")
     with open_lesson(parts) as window:
-        window.view.shows_details = shows_details
-        list(play(window))
+        list(play(window, shows_details))
         assert window.model.node(1).last_index > 30
         named_cells = sum("paint" in text for text in read_texts(find_context(window)))
         assert named_cells == (1 if shows_details else 3), "the details fold nothing, and scroll instead"
@@ -113,7 +116,7 @@ def test_logs_are_drawn_if_a_later_step_is_invalid(open_lesson, write_lesson) ->
 
 def test_entries_of_given_logs_show_only_their_terms(open_lesson) -> None:
     with open_lesson(read_lesson_parts(FILES["4_a_wrong_next_index"])) as window:
-        for context in play(window):
+        for context in play(window, False):
             assert read_texts(context) == ["n1", "1", "1", "1", "2", "2", "2"]
         assert window.model.node(3).last_index == 6
         assert describe_entry(context, 1, 1) == "index 1, term 1: entry, committed on 3 of 3"

@@ -8,7 +8,7 @@ import pytest
 from glassraft.config import load
 from glassraft.errors import GlassraftError
 from glassraft.gui.controllers.node_processes import NodeProcessControls
-from glassraft.gui.windows import real_cluster_lesson
+from glassraft.gui.windows import frame_loop, real_cluster_lesson
 from glassraft.gui.windows.real_cluster_lesson import LessonClusterControls, RealClusterLessonWindow
 from glassraft.learning.course import read_lesson_parts
 from glassraft.learning.real_cluster_runner import RealClusterLessonRunner
@@ -41,6 +41,7 @@ def cluster(source):
 @pytest.fixture
 def driver(request, screen, source, cluster, fake_controls, monkeypatch, tmp_path):
     """Yield the driver of a lesson at its first question. The parameter is the lesson's ID."""
+    monkeypatch.setattr(frame_loop, "FRAME_INTERVAL_S", 0.1)  # The slow motion lasts for many seconds.
     monkeypatch.setattr(real_cluster_lesson, "LiveClusterEventSource", lambda *_: source)
     for name in (*CHANGES, "can_perform_operation"):
         monkeypatch.setattr(NodeProcessControls, name, getattr(fake_controls, name))

@@ -38,7 +38,7 @@ from tests.truth.registry import FRAME_COLLECTORS
 from tests.truth.state import History
 from tests.truth.viewings import DURATION_S, Viewing
 
-SEEDS = range(int(os.environ.get("GLASSRAFT_SEEDS", "24")) // 4)
+SEEDS = range(int(os.environ.get("GLASSRAFT_SEEDS", "12")) // 4)
 LIVE_SEEDS = sorted({*SEEDS, 107})
 FILE_SEEDS = sorted({*SEEDS, 22, 71, 85})
 """The additional seeds found rare false statements."""

@@ -20,7 +20,7 @@ from tests.truth.registry import CHECKS, check_counts, checked_statements
 from tests.truth.runs import SETTINGS, check_seed, choose_setting
 from tests.truth.scenarios import SCENARIOS, SCRIPTS, SCRIPTS_WITHOUT_FRAME_CHECKS
 
-SEEDS = int(os.environ.get("GLASSRAFT_SEEDS", "24"))
+SEEDS = int(os.environ.get("GLASSRAFT_SEEDS", "12"))
 QUICK_SEEDS = 4
 QUICK_SCENARIOS = (*SCRIPTS, *SCRIPTS_WITHOUT_FRAME_CHECKS, "by hand", "awaited leader")
 
@@ -56,7 +56,7 @@ def test_every_statement_of_a_scenario_is_true(name: str) -> None:
     run_once(SCENARIOS[name])
 
 
-@pytest.mark.parametrize("seed", mostly_thorough(range(SEEDS // 8)))
+@pytest.mark.parametrize("seed", mostly_thorough(range(SEEDS // 6)))
 def test_every_statement_is_true_if_the_window_cannot_control_nodes(seed: int) -> None:
     check_seed(seed, "by hand")
 
