@@ -42,7 +42,7 @@ STAND_INS = {
 `Host.run` handles systemctl itself, so that the test owns every process.
 """
 
-REPEAT_INTERVAL_S = 0.1
+REPEAT_INTERVAL_S = 0.3
 
 SYSTEM_DIRECTORIES = ("/etc", "/opt", "/usr/local/bin", "/var/lib", "/backups")
 _ABSOLUTE_PATH = re.compile(r"""(?<=[\s"=])/[\w/.@-]*|^/[\w/.@-]*""")

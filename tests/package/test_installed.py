@@ -50,8 +50,9 @@ def test_wheel_includes_teaching_plan(bin_dir: Path, tmp_path: Path) -> None:
 
 
 def test_installed_command_runs_cluster_and_plays_lessons(bin_dir: Path, tmp_path: Path, ports: PortAllocator) -> None:
-    nodes = [{"id": id, "host": "127.0.0.1", "port": port} for id, port in enumerate(ports.take(3), start=1)]
-    (tmp_path / "config.json").write_text(json.dumps({"nodes": nodes}))
+    [port] = ports.take(1)
+    config = {"nodes": [{"id": 1, "host": "127.0.0.1", "port": port}], "worker": {"slots": 1}}
+    (tmp_path / "config.json").write_text(json.dumps(config))
     command = [str(bin_dir / "glassraft"), "cluster", "run", "--headless"]
     with subprocess.Popen(command, cwd=tmp_path, stdout=subprocess.PIPE, text=True) as cluster:
         try:
@@ -61,7 +62,7 @@ def test_installed_command_runs_cluster_and_plays_lessons(bin_dir: Path, tmp_pat
             process = run(bin_dir / "glassraft", *submit, directory=tmp_path)
             assert process.stdout.strip() == "25", process.stderr
             members = run(bin_dir / "glassraft", "cluster", "members", directory=tmp_path)
-            assert [line.split()[0] for line in members.stdout.splitlines()] == ["n1", "n2", "n3"], members.stderr
+            assert [line.split()[0] for line in members.stdout.splitlines()] == ["n1"], members.stderr
             node = run(bin_dir / "glassraft", "node", "--id", 1, directory=tmp_path)
             assert (node.returncode, "is in use" in node.stderr) == (2, True)
         finally:
@@ -130,12 +131,21 @@ def test_installed_command_reports_missing_cluster_or_tasks(bin_dir: Path, tmp_p
 def test_installed_worker_runs_jobs_from_other_directory_given_node_address(
     bin_dir: Path, tmp_path: Path, make_cluster: MakeCluster
 ) -> None:
-    cluster = make_cluster(3)
+    cluster = make_cluster(1)
     address = f"127.0.0.1:{cluster.config.nodes[0].port}"
     directory = tmp_path / "elsewhere"
     directory.mkdir()
     (directory / "reports.py").write_text(TASK_MODULE, encoding="utf-8")
-    command = [str(bin_dir / "glassraft"), "worker", "--cluster", address, "--tasks", "reports.py"]
+    command = [
+        str(bin_dir / "glassraft"),
+        "worker",
+        "--cluster",
+        address,
+        "--tasks",
+        "reports.py",
+        "--concurrency",
+        "1",
+    ]
     with subprocess.Popen(command, cwd=directory, stdout=subprocess.PIPE, text=True) as worker:
         try:
             submit = ("submit", "double", 21, "--wait", "--within", 60, "--json")

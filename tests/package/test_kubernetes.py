@@ -81,17 +81,12 @@ class Kubelet:
         (self.network.add("worker", 100).directory / "reports.py").write_text(TASKS)
         return self._start_container("worker", manifest().workers)
 
-    def start_cluster(self) -> None:
-        for id in NODE_IDS:
-            self.start_node(id, address=id)
-        self.network.publish()
-        self.wait_for_probe("readinessProbe")
-
     def wait_for_probe(self, probe: str, status: int = 200) -> None:
         request = container_of(manifest().nodes)[probe]["httpGet"]
         for name in map(host_name, NODE_IDS):
             address = f"{NETWORK}{self.network.addresses[name]}:{request['port']}"
-            self.network.pods[name].run(sys.executable, "-c", WAIT_FOR_STATUS, address, request["path"], str(status))
+            arguments = address, request["path"], str(status)
+            self.network.pods[name].run(sys.executable, "-S", "-c", WAIT_FOR_STATUS, *arguments)
 
     def exec(self, name: str, command: str) -> str:
         """Run a `glassraft` command in a pod, as `kubectl exec` does."""
@@ -146,7 +141,7 @@ def test_nodes_start_and_get_their_names_before_any_is_ready() -> None:
     assert tuple(nodes["ordinals"]["start"] + index for index in range(nodes["replicas"])) == NODE_IDS
 
 
-def test_nodes_and_worker_wait_until_names_resolve(kubelet: Kubelet) -> None:
+def test_nodes_and_worker_wait_until_names_resolve_and_recover_after_all_addresses_change(kubelet: Kubelet) -> None:
     worker = kubelet.start_worker()
     for node in [kubelet.start_node(id, address=id) for id in NODE_IDS]:
         node.wait_for("is waiting for")
@@ -156,38 +151,30 @@ def test_nodes_and_worker_wait_until_names_resolve(kubelet: Kubelet) -> None:
 
     kubelet.network.publish()
     kubelet.wait_for_probe("readinessProbe")
-    assert kubelet.exec("worker", "submit double 21 --wait") == "42"
+    job = kubelet.exec("worker", "submit double 1")
+    assert kubelet.exec("worker", f"result {job}") == "2"
+
+    unused, exchanged = (11, 12, 13), (12, 13, 11)
+    for addresses in (unused, exchanged):
+        for id in NODE_IDS:
+            kubelet.network.remove(host_name(id))
+        for id, address in zip(NODE_IDS, addresses, strict=True):
+            kubelet.start_node(id, address)
+        kubelet.wait_for_probe("livenessProbe")
+        kubelet.network.publish()
+        kubelet.wait_for_probe("readinessProbe")
+        assert kubelet.exec("worker", f"result {job}") == "2"
+        assert kubelet.exec("worker", "submit double 21 --wait") == "42"
     worker.stop()
 
 
-def test_bootstrap_completes_after_names_resolved_to_the_wrong_nodes(kubelet: Kubelet) -> None:
+def test_bootstrap_survives_wrongly_resolved_names_and_node_that_lost_its_volume_joins_again(kubelet: Kubelet) -> None:
     kubelet.network.publish({host_name(id): id % 3 + 1 for id in NODE_IDS})
     for node in [kubelet.start_node(id, address=id) for id in NODE_IDS]:
         node.wait_for("is waiting for")
     kubelet.network.publish()
     kubelet.wait_for_probe("readinessProbe")
 
-
-@pytest.mark.parametrize("addresses", [(11, 12, 13), (2, 3, 1)], ids=["unused", "exchanged"])
-def test_cluster_recovers_after_all_addresses_change(kubelet: Kubelet, addresses: tuple[int, ...]) -> None:
-    kubelet.start_worker()
-    kubelet.start_cluster()
-    job = kubelet.exec("worker", "submit double 1")
-    assert kubelet.exec("worker", f"result {job}") == "2"
-
-    for id in NODE_IDS:
-        kubelet.network.remove(host_name(id))
-    for id, address in zip(NODE_IDS, addresses, strict=True):
-        kubelet.start_node(id, address)
-    kubelet.wait_for_probe("livenessProbe")
-    kubelet.network.publish()
-    kubelet.wait_for_probe("readinessProbe")
-    assert kubelet.exec("worker", f"result {job}") == "2"
-    assert kubelet.exec("worker", "submit double 21 --wait") == "42"
-
-
-def test_node_that_lost_its_volume_joins_again_at_a_new_address(kubelet: Kubelet) -> None:
-    kubelet.start_cluster()
     volume = kubelet.network.pods[host_name(2)].directory / "volume"
     kubelet.network.remove(host_name(2))
     shutil.rmtree(volume)

@@ -1,6 +1,6 @@
 """Tests that run the manual's operating procedures, as printed, with the installed command and real nodes.
 
-Each test follows one page, does in Python what the page's prose asks for, and fails if it left out a command block.
+A test follows a page, does in Python what the page's prose asks for, and fails if it left out a command block.
 """
 
 import json
@@ -201,9 +201,8 @@ def test_deployment(site: Site) -> None:
     )
 
 
-def test_damaged_disk(site: Site) -> None:
-    page, (first, second, _) = ManualPage("damaged-disk.md"), site.deploy()
-    job = submit_job(first)
+def follow_damaged_disk_page(site: Site, job: str) -> None:
+    page, first, second = ManualPage("damaged-disk.md"), site[1], site[2]
     second.power_off()
     second.path("/var/lib/glassraft/data/node-2.raft.db").write_bytes(bytes(8192))
     second.path("/var/lib/glassraft/data/node-2.raft.db-wal").unlink()
@@ -361,10 +360,12 @@ def test_one_server_grows_to_three_and_survives_its_loss(site: Site) -> None:
     check_jobs_exist(site[2], job)
 
 
-def test_backup_and_disaster_recovery(site: Site) -> None:
+def test_damaged_disk_backup_and_disaster_recovery(site: Site) -> None:
     page, hosts = ManualPage("backup.md"), site.deploy()
     first, second, third = hosts
     job = submit_job(first)
+    follow_damaged_disk_page(site, job)
+
     first.run(*page.block("backup --check"))
     first.run(page.block("* * *")[0].split(maxsplit=5)[5].replace("\\%", "%"))  # as cron reads the line
 
