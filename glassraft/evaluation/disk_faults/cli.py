@@ -4,7 +4,8 @@ Each seed selects a fault (a bit flip, a zeroed page, a truncation, a lost file 
 the node's role, the moment, and the state of the other two nodes. The trials run in one process, on real files with
 simulated time, or with --real on clusters of node processes. The exit status is 1 if an acknowledged job was lost or
 changed, if a node crashed, if it stopped without damage that is documented to stop it, or if the cluster did not
-recover. A trial whose damage the guarantee excludes counts as an exception instead.
+recover. Two results that the guarantee excludes count as exceptions instead: writes that are lost because a
+rolled-back directory met a lagging node, and a job that runs again because a running node's -shm file was replaced.
 
 With --operator, each seed instead selects one combination of what operators do: lose any subset of a node's files, run
 maintenance on a database or write to it, on one node or on all. The trial follows the messages to restore service.
@@ -63,8 +64,8 @@ def format_summary(results: Sequence[TrialResult], replay_option: str) -> str:
         "",
         f"{Outcome.WAITED}: the repair waited for a node that was down, and ended once that node was back",
         f"{Outcome.STOPPED}: the damaged node stopped, as the manual describes for this damage",
-        f"{Outcome.OUTSIDE_GUARANTEE}: the guarantee excludes the damage: a rolled-back directory met a lagging node,"
-        " or a job ran again after a running node's shm file was replaced",
+        f"{Outcome.OUTSIDE_GUARANTEE}: a rolled-back directory met a lagging node, or a job ran again after a running"
+        " node's -shm file was replaced; the guarantee excludes both",
         f"repairs: {'; '.join(f'{count:,} {kind}' for kind, count in repairs.most_common()) or 'none'}",
         f"{sum(not result.damage for result in results):,} of the harmless faults changed no byte on disk",
     ]
@@ -82,7 +83,9 @@ def add_options(parser: argparse.ArgumentParser) -> None:
     size.add_argument("--real", type=int_at_least(1), metavar="N", help="inject N faults into real clusters instead")
     parser.add_argument("--operator", action="store_true", help="lose sets of files and run maintenance instead")
     add_seed_option(parser, "the first fault, increased by 1 for each further fault")
-    parser.add_argument("--verbose", action="store_true", help="describe every trial, not only the unusual ones")
+    parser.add_argument(
+        "--verbose", action="store_true", help="describe every trial, not only stops, exceptions and failures"
+    )
 
 
 def run_from_cli(options: argparse.Namespace) -> int:
