@@ -110,7 +110,10 @@ def pytest_pycollect_makeitem() -> Generator[None, object, object]:
 
 
 def pytest_itemcollected(item: pytest.Item) -> None:
-    if item.get_closest_marker("lengthy") and item.config.pluginmanager.hasplugin("timeout"):
+    """Give a lengthy test its own limit, unless the user has chosen one or pytest-timeout is missing."""
+    if not item.get_closest_marker("lengthy") or not item.config.pluginmanager.hasplugin("timeout"):
+        return
+    if item.config.option.timeout is None and os.environ["PYTEST_TIMEOUT"] == str(TEST_TIMEOUT_S):
         item.add_marker(pytest.mark.timeout(LENGTHY_TEST_TIMEOUT_S))
 
 

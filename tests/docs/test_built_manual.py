@@ -23,7 +23,7 @@ from tests.support.scripts import ROOT
 if TYPE_CHECKING:
     from playwright.sync_api import Browser, Page
 
-pytestmark = [pytest.mark.lengthy, pytest.mark.timeout(600)]
+pytestmark = pytest.mark.lengthy
 
 PAGES_BY_QUERY = {
     "election timeout": "consensus",
