@@ -10,7 +10,7 @@ from glassraft.client.client import JobQueue
 from glassraft.rpc.leader_client import LeaderClient
 from tests.conftest import MakeCluster
 
-JOB_COUNT = 2_000
+JOB_COUNT = 6_000
 TIMEOUT_S = 120.0
 
 

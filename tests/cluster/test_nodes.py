@@ -33,7 +33,8 @@ def test_jobs_survive_killing_the_leader_then_a_majority_then_all_nodes(make_clu
     jobs |= {submitter.submit() for _ in range(3)}
 
     leader = cluster.leader().id
-    cluster.kill(*cluster.followers(leader))
+    [follower] = cluster.followers(leader)
+    cluster.kill(follower)
     number = submitter.number + 1  # The next submission repeats this one.
     with cluster.connection(leader) as connection, pytest.raises(Fault) as caught:
         connection.call("Submit", submitter.session, number, number, JOB, timeout_s=10)

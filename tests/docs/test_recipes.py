@@ -368,13 +368,8 @@ def test_smallest_setup_runs_a_job(recipe: Recipe, ports: PortAllocator, tmp_pat
         assert queue.submit("answer").result(TIMEOUT_S) == 42
 
 
-def test_sentry_gets_one_event_with_the_exception_per_dead_job(
-    recipe: Recipe, service: FakeService, tmp_path: Path
-) -> None:
+def test_sentry_gets_one_event_with_the_exception_per_dead_job(recipe: Recipe, service: FakeService) -> None:
     recipe.load("sentry.md", "sentry_sdk", file="billing.py", program="glassraft")
-    # Otherwise each process spends seconds on importing the frameworks that other tests need.
-    module = tmp_path / "billing.py"
-    module.write_text(module.read_text("utf-8").replace(".init(", ".init(auto_enabling_integrations=False, "), "utf-8")
     recipe.environment["SENTRY_DSN"] = f"http://key@{service.address}/1"
     recipe.start(*recipe.commands)
     eventually(lambda: service.events, TIMEOUT_S)

@@ -47,7 +47,7 @@ def test_one_combination_is_replayed_by_its_seed(capsys: pytest.CaptureFixture[s
 
 @pytest.mark.thorough
 def test_short_sweep_keeps_all_three_properties(capsys: pytest.CaptureFixture[str]) -> None:
-    """The first 36 seeds cover each layout, scope and moment. Of the later ones, only those that alter files run."""
+    """The first 36 seeds cover each layout, scope and moment. Of the later ones, only those that change pages run."""
     assert main(["disk-faults", "--operator", "--faults", "36"]) == 0, capsys.readouterr().out
     for case in map(select_operator_case, range(37, 109)):
         if case.action in CHANGES_PAGES:

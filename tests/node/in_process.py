@@ -27,7 +27,9 @@ def fail_to_start(config: Config, *options: str, id: int = 1) -> tuple[int, str]
     with (
         patch.object(sys, "argv", ["node.py", "--id", str(id), "--config", str(config.path), *options]),
         patch.object(node, "ShutdownRequest", lambda: shutdown),
+        patch.object(node, "report_thread_errors"),
         patch.object(node.startup, "configure_process"),
+        patch.object(node.startup, "raise_open_file_limit"),
         redirect_stderr(io.StringIO()) as errors,
     ):
         timer.start()

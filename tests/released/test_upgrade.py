@@ -108,7 +108,7 @@ def test_rolling_upgrade_loses_no_jobs_and_keeps_digests_equal(
 
 
 @pytest.mark.lengthy
-@pytest.mark.parametrize("commit", [PREVIOUS_RELEASE])
+@pytest.mark.parametrize("commit", ["b0f36228", PREVIOUS_RELEASE])
 def test_rollback_after_complete_upgrade_loses_no_jobs_and_keeps_digests_equal(
     release: Path, tmp_path: Path, ports: PortAllocator
 ) -> None:
