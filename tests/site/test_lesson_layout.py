@@ -78,7 +78,7 @@ FIND_HTML_PROBLEMS = """([steps, minFontSize]) => {
 
 
 class Playthrough(NamedTuple):
-    """What a lesson has shown, before and after each of its steps."""
+    """The record of a lesson, before and after each of its steps."""
 
     fragment: str
     drawn_problems: list[tuple[str, str]]
