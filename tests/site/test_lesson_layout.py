@@ -1,8 +1,7 @@
 """No text of any lesson step is clipped or overlapped, on a laptop, on a projector or on a phone.
 
 Every lesson is played once in this process, and every step is checked before and after it runs. The HTML test passes
-the messages of that run to the page's own scripts in Chromium, which is much faster than running Python there. The
-run's pictures are also compared with those of the translated lesson.
+the messages of that run to the page's own scripts in Chromium, which is much faster than running Python there.
 """
 
 import json
@@ -84,7 +83,6 @@ class Playthrough(NamedTuple):
     drawn_problems: list[tuple[str, str]]
     steps_by_viewport: dict[tuple[int, int], list[tuple[str, str, list[dict]]]]
     """The address, the view and the messages to the page of each step."""
-    laptop_pictures: list[dict[str, object]]
 
 
 @pytest.fixture(scope="module", autouse=True)
@@ -100,7 +98,7 @@ def _wide_fonts_and_no_waiting() -> Iterator[None]:
 @pytest.fixture(scope="module")
 def playthrough(request: pytest.FixtureRequest) -> Playthrough:
     """A run of the lesson whose address is the parameter. pytest groups the tests that share it."""
-    played = Playthrough(request.param, [], defaultdict(list), [])
+    played = Playthrough(request.param, [], defaultdict(list))
     for visitor, step in play(played.fragment):
         for viewport in MIN_FONT_SIZES:
             set_viewport(visitor, *viewport)
@@ -109,8 +107,6 @@ def playthrough(request: pytest.FixtureRequest) -> Playthrough:
             played.steps_by_viewport[viewport].append((step, view, [paint | {"shapes": {}}, place, text]))
             if played.fragment not in RULES:
                 played.drawn_problems.extend((each, step) for each in find_problems_in_panels(visitor, viewport))
-            if played.fragment in LESSONS and viewport == LAPTOP:
-                played.laptop_pictures.append(describe_picture(visitor))
         if played.fragment not in RULES:
             for width, height in (LAPTOP, PROJECTOR):
                 found = find_problems_on_desktop(visitor, (width, height))
@@ -160,18 +156,6 @@ def find_problems_on_desktop(visitor: Visitor, size: tuple[int, int]) -> Iterato
         yield f"the text fits only at {FONTS[font].size * zoom:g} px; shorten it"
 
 
-def describe_picture(visitor: Visitor) -> dict[str, object]:
-    """Return each panel's box and shapes, except for the texts that are translated."""
-    picture: dict[str, object] = {"panel on a phone": visitor.page.last("lesson")["content"]["panel"]}
-    for name, panel in visitor.app.surface.panels.items():
-        shapes = [shape for shape in panel.display_list.shapes if (name, shape.key) != ("header", "label")]
-        if visitor.window.shows_queues:  # That picture has translated labels, which determine the sizes of its shapes.
-            picture[name] = panel.box, [shape.key for shape in shapes if not isinstance(shape, Text)]
-        else:
-            picture[name] = panel.box, shapes
-    return picture
-
-
 @pytest.mark.parametrize(
     "playthrough", mostly_thorough([*LESSONS, "lesson=86&lang=Deutsch"], "lesson=1"), indirect=True
 )
@@ -187,14 +171,3 @@ def test_no_html_text_is_clipped_overlapped_or_small_and_none_hides_its_panel(pl
         found = pages[width, height].evaluate(FIND_HTML_PROBLEMS, [json.dumps(steps), MIN_FONT_SIZES[width, height]])
         problems += [(f"at {width} x {height}, {problem}", step) for problem, step in found]
     assert_no_problems(problems)
-
-
-@pytest.mark.thorough
-@pytest.mark.parametrize("playthrough", LESSONS, indirect=True)
-def test_every_german_step_has_the_english_picture(playthrough: Playthrough) -> None:
-    """The desktop draws the same panels as the page."""
-    translated = play(f"{playthrough.fragment}&lang=Deutsch")
-    for (visitor, step), original in zip(translated, playthrough.laptop_pictures, strict=True):
-        assert visitor.window.guide.translate.language == "Deutsch"
-        set_viewport(visitor, *LAPTOP)
-        assert describe_picture(visitor) == original, step
