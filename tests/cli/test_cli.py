@@ -197,8 +197,9 @@ def test_task_module_import_error_is_reported_in_one_line(tmp_path: Path, text: 
 @pytest.mark.thorough
 def test_help_lists_exit_statuses(call: Any, capsys: pytest.CaptureFixture[str]) -> None:
     for arguments in (["--help"], ["submit", "--help"]):
-        with pytest.raises(SystemExit, match="0"):
+        with pytest.raises(SystemExit) as caught:
             call(*arguments)
+        assert caught.value.code == 0
         out = capsys.readouterr().out
         assert "3    the cluster is unreachable or has no quorum; jobs that were already submitted remain" in out
 
