@@ -267,9 +267,12 @@ def leaves_a_process(file):
 
 
 @pytest.mark.skipif(sys.platform == "win32", reason="the test stops the worker with a POSIX signal")
-def test_worker_exit_does_not_wait_for_threads_or_processes_of_tasks(make_cluster: MakeCluster, tmp_path: Path) -> None:
+@pytest.mark.parametrize("task", ["leaves_threads", "leaves_a_process"])
+def test_worker_exit_does_not_wait_for_threads_or_processes_of_tasks(
+    make_cluster: MakeCluster, tmp_path: Path, task: str
+) -> None:
     """A normal interpreter exit would wait for them, which takes ten minutes here."""
-    config, tasks = make_cluster(1).config.path, tmp_path / "leaving.py"
+    config, tasks, started = make_cluster(1).config.path, tmp_path / "leaving.py", tmp_path / "begun"
     tasks.write_text(LEAKING_TASKS_MODULE)
     command = [sys.executable, ROOT / "jobs.py", "worker", "--config", config, "--tasks", tasks]
     with (
@@ -277,9 +280,8 @@ def test_worker_exit_does_not_wait_for_threads_or_processes_of_tasks(make_cluste
         subprocess.Popen([*command, "--executor", "threads", "--grace", "0.1"], cwd=ROOT) as worker,
     ):
         try:
-            for task in ("leaves_a_process", "leaves_threads"):
-                queue.submit(task, str(tmp_path / task))
-                eventually((tmp_path / task).exists, 60)
+            queue.submit(task, str(started))
+            eventually(started.exists, 60)
             worker.terminate()
             assert worker.wait(60) == 0
         finally:
