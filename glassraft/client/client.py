@@ -65,6 +65,7 @@ from glassraft.errors import (
 from glassraft.explanation_types import Answer, Condition
 from glassraft.jobqueue.canonical_json import canonical, encode_in_order
 from glassraft.jobqueue.ids import parse_job_id
+from glassraft.jobqueue.states import CANCELLED, DEAD
 from glassraft.jobqueue.validators import DEFAULT_COMMAND_SIZE_LIMITS
 from glassraft.rpc.client_credentials import NodeAddressesAndCredentials
 from glassraft.rpc.leader_client import LeaderClient
@@ -523,6 +524,9 @@ class JobQueue(WaitMixin, BulkOperationsMixin, WorkerApiMixin):
     ) -> Sequence[JobActionResult]:
         """Run several dead or cancelled jobs again, as `retry` does.
 
+        Each job waits for those of its dependencies that this call retries or restores. In a large retry, a cancelled
+        job may be restored before its turn, and then keeps its own number of attempts.
+
         Args:
             jobs: IDs of the jobs.
             attempts: Number of new attempts to allow each job, or 0 for its original `max_attempts`.
@@ -705,13 +709,17 @@ class JobQueue(WaitMixin, BulkOperationsMixin, WorkerApiMixin):
             with suppress(BadArgument):  # The node reports a malformed ID, as it does for a shorter list.
                 pending = dict(sorted(pending.items(), key=lambda item: parse_job_id(item[1])))
         responses: dict[int, JobActionResult] = {}
+        busy_positions: set[int] = set()
         while pending:
             positions = list(islice(pending, DEFAULT_COMMAND_SIZE_LIMITS.max_items))
             response = self._call_in_session(method, canonical([pending[position] for position in positions]), *params)
             for position, item in zip(positions, json.loads(response["jobs"]), strict=True):
-                if item.get("why") != "busy":  # Busy jobs are sent again in the next command.
-                    responses[position] = item
-                    del pending[position]
+                if item.get("why") == "busy":  # Busy jobs are sent again in the next command.
+                    busy_positions.add(position)
+                    continue
+                may_be_restored = method == "Retry" and position in busy_positions
+                responses[position] = _report_restored_job_as_retried(item) if may_be_restored else item
+                del pending[position]
         return [responses[position] for position in sorted(responses)]
 
     # Transport
@@ -734,6 +742,13 @@ def _make_transport(
         return DefaultClusterTransport(timeout_s)
     cluster = nodes if isinstance(nodes, NodeAddressesAndCredentials) else resolve_cluster(nodes)
     return LeaderClient(cluster.addresses, timeout_s=timeout_s, access=cluster.access)
+
+
+def _report_restored_job_as_retried(result: JobActionResult) -> JobActionResult:
+    """Return a success if the node has rejected a retry only because the job is no longer dead or cancelled."""
+    if result.get("why") == "wrong_state" and result["state"] not in (DEAD, CANCELLED):
+        return {"job": result["job"], "ok": True, "state": result["state"]}
+    return result
 
 
 def _add_read_staleness_to_result(result: ReadResultT, response: Mapping[str, Any]) -> ReadResultT:

@@ -441,8 +441,12 @@ class QueueWriteRpcHandlers:
         """Run dead or cancelled jobs again.
 
         `attempts` is 1 to 10000, or 0 for each job's original number. With `dependents`, which is the default, jobs
-        that were cancelled because of these are restored too. Responds like `Cancel`. Once the preceding jobs have more
-        than 10,000 dependencies in total, a job is skipped with `why` set to `busy`; send it again.
+        that were cancelled because of these are restored too. Responds like `Cancel`.
+
+        A job is skipped with `why` set to `busy` once the preceding jobs have more than 10,000 dependencies in total.
+        From state machine version 11, so is a job with a failed dependency while any retry has more jobs left to
+        restore than one command can handle, which is at most 256. Send it again. If it has been restored in the
+        meantime, it gets `wrong_state`, like any job that is neither dead nor cancelled.
         """
         arguments = commands.check_retry_jobs_command(self._parse_job_selection(jobs), attempts or None, dependents)
         return self._propose_command("Retry", arguments, build_default_response, session, number, low)

@@ -34,11 +34,8 @@ def job_waits_until_its_dependencies_have_finished(step: Step) -> None:
     for job in step.stopped_waiting:
         if step.call.by_filter and job in step.call.retried:
             # A filter retries the oldest job first, so a younger member of a batch is still failed at this job's turn.
-            older = {each for each in step.revived - step.restored if each < job}
+            older = {each for each in step.revived if each < job}
             assert not step.after.inputs(job) & older, job
-            assert not step.before.unfinished_dependencies(job), job
-        elif job in step.call.retried:  # It overrides the jobs that the same retry then restores.
-            assert not step.after.inputs(job) & (step.revived - step.restored), job
             assert not step.before.unfinished_dependencies(job), job
         else:
             assert not step.after.unfinished_dependencies(job), job

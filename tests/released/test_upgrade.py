@@ -109,18 +109,15 @@ def test_rolling_upgrade_loses_no_jobs_and_keeps_digests_equal(
 
 @pytest.mark.lengthy
 @pytest.mark.parametrize("commit", ["b0f36228", PREVIOUS_RELEASE])
-def test_rollback_after_complete_upgrade_loses_no_jobs_and_keeps_digests_equal(
+def test_rollback_before_last_node_is_upgraded_loses_no_jobs_and_keeps_digests_equal(
     release: Path, tmp_path: Path, ports: PortAllocator
 ) -> None:
-    """A complete upgrade can be undone only if the release supports the latest state machine version."""
-
     def await_progress() -> None:
         done = queue.stats()["states"]["succeeded"]
         eventually(lambda: queue.stats()["states"]["succeeded"] > done + 20)
 
-    def restart_each_node(change_release: Callable[[int], None]) -> None:
-        leader = cluster.leader().id
-        for id in (*cluster.followers(leader), leader):
+    def restart_two_nodes(change_release: Callable[[int], None]) -> None:
+        for id in (1, 2):
             change_release(id)
             cluster.restart(id)
             run_admin_commands(queue, id)
@@ -132,11 +129,13 @@ def test_rollback_after_complete_upgrade_loses_no_jobs_and_keeps_digests_equal(
         with submit_continuously(config.path, submit) as jobs:
             with running_worker(release, config):
                 await_progress()
-                restart_each_node(cluster.upgrade_at_next_start)
+                restart_two_nodes(cluster.upgrade_at_next_start)
             with running_worker(CURRENT_CHECKOUT, config):
-                eventually(lambda: queue.get_cluster()["machine_version"] == LATEST_STATE_MACHINE_VERSION)
+                with closing(LeaderClient([*config.addresses().values()])) as client:
+                    eventually(lambda: cluster.leader().id == 1 or transfer_leadership(client, 1) == 1)
                 await_progress()
-                restart_each_node(cluster.roll_back_at_next_start)
+                assert queue.get_cluster()["machine_version"] < LATEST_STATE_MACHINE_VERSION
+                restart_two_nodes(cluster.roll_back_at_next_start)
         jobs.append(queue.submit("primes", 1, 10))
         with running_worker(release, config):
             outcomes = queue.wait(jobs, 120).values()

@@ -1,22 +1,24 @@
-"""Jobs and workflows that are retried or replaced across the upgrades from state machine versions 8 and 9."""
+"""Jobs and workflows that are retried or replaced across the upgrades from state machine versions 8 to 10."""
 
 import random
+import time
 from contextlib import closing
 from uuid import uuid4
 
 import pytest
 
-from glassraft import JobQueue
+from glassraft import JobQueue, chain
 from glassraft.config import load
 from glassraft.jobqueue.machine.state_machine_versions import LATEST_STATE_MACHINE_VERSION
 from tests.released.archives import extract
 from tests.released.mixed_cluster import MixedCluster
-from tests.support.live_cluster import Cluster, eventually, reserve_released_block, write_config
+from tests.support.live_cluster import Cluster, eventually, reserve_released_block, submit_continuously, write_config
 
 pytestmark = pytest.mark.thorough
 
 RELEASE_WITH_VERSION_8 = "0738c962"
 RELEASE_WITH_VERSION_9 = "50353e12"
+RELEASE_WITH_VERSION_10 = "7725c426"
 
 
 def wait_for_latest_version(queue):
@@ -118,4 +120,42 @@ def test_rules_for_bulk_retries_and_replacements_change_only_after_rolling_upgra
         wait_for_latest_version(queue)
         assert retry_failed_requests(queue) == "cancelled"
         assert submit_corrected_prices(queue) == {12}
+        cluster.assert_converged_without_incident()
+
+
+def make_dead_workflow(queue):
+    """Return a chain in a queue of its own. Its first and last steps are dead, and the one between is cancelled."""
+    step = {"task": "step", "queue": uuid4().hex}
+    jobs = chain(step, step, step | {"on_dependency": "run"}, queue=queue)
+    for _ in range(2):
+        [claimed] = eventually(lambda: queue.take("w", [step["queue"]]))
+        queue.fail(claimed["id"], claimed["token"], "down", retry=False)
+    return jobs
+
+
+def submit_other_job(queue, number):
+    time.sleep(0.02)
+    return queue.submit("other", number)
+
+
+@pytest.mark.parametrize("commit", [RELEASE_WITH_VERSION_10])
+def test_dead_workflows_are_retried_in_order_only_after_rolling_upgrade_under_load(release, tmp_path, ports):
+    config = write_config(tmp_path / "cluster", ports.take(3))
+    with closing(MixedCluster(config, release)) as cluster, JobQueue(config.path, timeout_s=60) as queue:
+        cluster.start()
+        by_ids = make_dead_workflow(queue)
+        by_filter = make_dead_workflow(queue)
+        with submit_continuously(config.path, submit_other_job):
+            for id in config.members():
+                results = queue.retry_many(make_dead_workflow(queue)[::2])
+                assert [result["state"] for result in results] == ["ready", "ready"]
+                cluster.upgrade_at_next_start(id)
+                cluster.restart(id)
+            wait_for_latest_version(queue)
+            queue.retry_many(by_ids[::2])
+            assert queue.retry_where(state="dead").wait(60).changed == 2
+            for job in (*by_ids, *by_filter):
+                [claimed] = eventually(lambda job=job: queue.take("w", [queue.get(job)["queue"]], count=3))
+                assert claimed["id"] == job
+                queue.complete(job, claimed["token"])
         cluster.assert_converged_without_incident()

@@ -6,7 +6,7 @@ import pytest
 
 from glassraft.jobqueue.commands import commands
 from glassraft.jobqueue.machine import timers
-from glassraft.jobqueue.machine.workflows import dependencies
+from glassraft.jobqueue.machine.workflows import dependencies, restoration
 from tests.jobqueue.machine.wait_explanations import explain_waiting
 from tests.support.queue_driver import new_queue
 
@@ -196,3 +196,40 @@ def test_work_of_retrying_a_group_is_linear_in_its_size(selection):
         return len(steps)
 
     assert count_sqlite_steps(1_000) < 12 * count_sqlite_steps(100)
+
+
+def make_chain_with_dead_cleanup(queue, length):
+    """Return the first and the last job of a chain, which are dead. The others are cancelled."""
+    steps = [{"task": "step", "after": [position]} for position in range(length - 1)]
+    steps[-1]["on_dependency"] = "run"
+    first, *_, cleanup = queue.submit_many([{"task": "step"}, *steps])
+    fail_ready_jobs(queue)
+    fail_ready_jobs(queue)
+    return first, cleanup
+
+
+@pytest.mark.parametrize(("version", "state"), [(10, "ready"), (11, "waiting")])
+def test_retried_job_waits_for_restored_steps_only_from_version_11(queue, version, state):
+    queue.set_version(version)
+    responses = retry(queue, *make_chain_with_dead_cleanup(queue, 3))
+    assert [response["state"] for response in responses] == ["ready", state]
+    assert queue.connection.execute("SELECT count(*) FROM due").fetchone() == (0,)
+
+
+def test_one_command_restores_at_most_256_jobs_before_a_retry(queue):
+    first, cleanup = make_chain_with_dead_cleanup(queue, 300)
+    responses = queue.execute_items("Retry", commands.check_retry_jobs_command([first, cleanup], None))
+    assert [response.get("why") for response in responses] == [None, "busy"]
+    assert queue.connection.execute("SELECT count(*) FROM jobs WHERE state = 'waiting'").fetchone() == (256,)
+    assert retry(queue, cleanup)[0]["state"] == "waiting"
+
+
+def test_links_of_busy_jobs_count_towards_the_limit_of_a_command(queue, monkeypatch):
+    first, cleanup = make_chain_with_dead_cleanup(queue, 4)
+    dependents = queue.submit_many([{"task": "step", "after": [cleanup]}] * 20)
+    queue.run_due_timers()
+    monkeypatch.setattr(restoration, "MAX_EARLY_RESTORATIONS_PER_COMMAND", 1)
+    monkeypatch.setattr(dependencies, "MAX_DEPENDENCY_CHANGES_PER_COMMAND", 5)
+    responses = retry(queue, first, *dependents)[1:]
+    assert [response["why"] for response in responses] == ["busy"] * 20
+    assert sum("restoring" in response["message"] for response in responses) == 4
