@@ -14,8 +14,8 @@ from glassraft import NotFinished, ResultsGone
 from tests.client.workflow_driver import run_seed
 from tests.client.workflow_steps import FAILED, UNFINISHED, Step
 
-RARE_SEEDS = (35, 37, 41, 63, 107, 153)
-"""Seeds with a passed deadline, a held key, an unusual override, or a pruned empty batch."""
+RARE_SEEDS = (35, 37, 41, 63, 107, 153, 272)
+"""Seeds with a passed deadline, a held key, an unusual override, a pruned empty batch, or an early last step."""
 
 Promise = Callable[[Step], None]
 PROMISES: list[Promise] = []
@@ -29,14 +29,21 @@ def promise(check: Promise) -> Promise:
 # Dependencies
 
 
+def find_ancestors(step: Step, job: str) -> set[str]:
+    """Return the jobs before this one that the call has retried or restored."""
+    inputs = step.after.inputs(job) & step.revived
+    return inputs.union(*(find_ancestors(step, each) for each in inputs))
+
+
 @promise
 def job_waits_until_its_dependencies_have_finished(step: Step) -> None:
     for job in step.stopped_waiting:
-        if step.call.by_filter and job in step.call.retried:
-            # A filter retries the oldest job first, so a younger member of a batch is still failed at this job's turn.
-            older = {each for each in step.revived if each < job}
-            assert not step.after.inputs(job) & older, job
+        if job in step.call.retried:
             assert not step.before.unfinished_dependencies(job), job
+            for skipped in step.after.inputs(job) & step.revived:
+                # The manual's exception is a job that is older than the jobs of a batch before it.
+                assert max({skipped} | find_ancestors(step, skipped)) > job, job
+                assert skipped in step.restored or (step.call.by_filter and skipped > job), job
         else:
             assert not step.after.unfinished_dependencies(job), job
 
