@@ -4,14 +4,15 @@ import copy
 import csv
 import dataclasses
 import sys
-from collections import OrderedDict, deque
+from collections import OrderedDict, UserString, deque
 from collections.abc import Iterable, Iterator, Sequence
 from ipaddress import IPv6Network
-from types import MappingProxyType
+from types import MappingProxyType, SimpleNamespace
 from typing import Annotated, Any, NamedTuple
 
 import numpy as np
 import pytest
+from django.utils.functional import SimpleLazyObject
 from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, PlainSerializer, PlainValidator
 
 from glassraft import BadArgument, JobQueue, task
@@ -198,3 +199,44 @@ def test_iterator_keeps_its_special_methods(inspect: Any) -> None:
 
     rows = Countdown()
     assert encode_without_rounding(inspect, rows) == inspect(rows)
+
+
+class Customer(BaseModel):
+    model_config = ConfigDict(from_attributes=True)
+    id: int
+
+
+def test_field_that_a_descriptor_would_load_is_not_read() -> None:
+    @dataclasses.dataclass
+    class MappedRow:
+        id: int
+        orders: list[int] = dataclasses.field(init=False)
+
+    loads = []
+    MappedRow.orders = property(loads.append)
+    assert encode(Customer, MappedRow(SCALAR)) == {"id": ID}
+    assert loads == []
+
+
+@pytest.mark.parametrize("target", [SimpleNamespace(id=2**60), Order(orderId=2**60)])
+def test_lazy_proxy_is_treated_like_its_target(target: Any) -> None:
+    assert encode(Customer, SimpleLazyObject(lambda: target)) == {"id": 2**60}
+
+
+def make_cycle() -> list[Any]:
+    cycle: list[Any] = []
+    cycle.append(cycle)
+    return cycle
+
+
+@pytest.mark.parametrize("make_part", [make_cycle, lambda: UserString("a"), lambda: SimpleLazyObject(lambda: 1 / 0)])
+def test_ignored_part_that_cannot_be_inspected_is_accepted(make_part: Any) -> None:
+    assert encode(Customer, MappingProxyType({"id": ID, "ignored": make_part()})) == {"id": ID}
+    assert encode(Customer, {"id": np.int64(7), "ignored": make_part()}) == {"id": 7}
+
+
+def test_rounded_integer_is_rejected_if_the_value_cannot_be_inspected() -> None:
+    with pytest.raises(BadArgument, match="may have been rounded"):
+        encode(Customer, {"id": SCALAR, "ignored": make_cycle()})
+    with pytest.raises(BadArgument, match="may have been rounded"):
+        encode(Stream, {"ids": ARRAY, "ignored": UserString("a")})
