@@ -4,6 +4,10 @@ They do not derive from `GlassraftError`, so a task that catches client errors d
 invocation.py converts them to outcomes.
 """
 
+from datetime import timedelta
+
+from glassraft.errors import BadArgument
+from glassraft.jobqueue.validators import DAY_MS, MAX_DURATION_MS
 from glassraft.tasks.job_specs import Duration, duration_to_ms
 from glassraft.tasks.real_numbers import to_builtin_number
 
@@ -26,17 +30,24 @@ class Snooze(Exception):
         """Create a request to run the job again after a delay.
 
         Args:
-            seconds: The delay, as seconds or another duration such as `"10m"`. A negative number counts as 0.
+            seconds: The delay, as seconds or another duration such as `"10m"`. A negative number or `timedelta`
+                counts as 0.
             reason: Explanation to record in the job's history. The default states the delay.
 
         Raises:
-            BadArgument: `seconds` is not a valid duration.
+            BadArgument: `seconds` is not a valid duration, or exceeds 3,650 days.
         """
         # Validate here, so that an invalid delay fails the task instead of the code that reports it.
-        seconds = to_builtin_number(seconds)
+        seconds = seconds.total_seconds() if isinstance(seconds, timedelta) else to_builtin_number(seconds)
         if isinstance(seconds, int | float):
             seconds = 0.0 if seconds < 0 else float(seconds)
-        self.seconds = duration_to_ms(seconds) / 1_000
+        delay_ms = duration_to_ms(seconds)
+        self.seconds = delay_ms / 1_000
+        if delay_ms > MAX_DURATION_MS:
+            raise BadArgument(
+                f"a job can snooze for at most {MAX_DURATION_MS // DAY_MS:,} days, not for {self.seconds:,.0f} s: "
+                "pass a delay, not a point in time"
+            )
         super().__init__(reason or f"snoozed for {self.seconds:g} s")
 
 

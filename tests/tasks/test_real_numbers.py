@@ -3,6 +3,7 @@
 import math
 import socket
 from collections.abc import Iterator
+from datetime import timedelta
 from decimal import Decimal
 from typing import Any
 
@@ -55,9 +56,16 @@ def test_invalid_snooze_is_rejected(value: Any) -> None:
         Snooze(value)
 
 
-@pytest.mark.parametrize("value", [Decimal(-1), np.int64(-1), -math.inf])
+@pytest.mark.parametrize("value", [Decimal(-1), np.int64(-1), -math.inf, timedelta(seconds=-3), timedelta.min])
 def test_negative_snooze_counts_as_zero(value: Any) -> None:
     assert Snooze(value).seconds == 0
+
+
+@pytest.mark.parametrize("value", ["3651d", 1_900_000_000, timedelta(days=3650, milliseconds=1)])
+def test_snooze_beyond_the_limit_of_the_nodes_is_rejected(value: Any) -> None:
+    assert Snooze("3650d").seconds == 3650 * 86_400
+    with pytest.raises(BadArgument, match="at most 3,650 days"):
+        Snooze(value)
 
 
 @pytest.mark.parametrize("kind", [np.int64, np.float64, Decimal])
