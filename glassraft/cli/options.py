@@ -216,7 +216,7 @@ def open_queue(options: argparse.Namespace, *, reports_outage_early: bool = Fals
     timeout_s = DEFAULT_TIMEOUT_S if options.patience is None else options.patience
     queue = JobQueue(cluster_location_from_options(options), timeout_s=timeout_s, session_ttl_s=SESSION_TTL_S)
     if options.patience is not None and not reports_outage_early and isinstance(queue._transport, LeaderClient):
-        queue._transport.known_nodes.has_responded = True
+        queue._transport.use_full_timeout_if_cluster_is_down()
     return queue
 
 

@@ -92,6 +92,10 @@ class LeaderClient:
         self._all_connections: weakref.WeakSet[_PerThreadConnections] = weakref.WeakSet()
         self._lock = threading.Lock()
 
+    def use_full_timeout_if_cluster_is_down(self) -> None:
+        """Make calls retry until their timeout even if all nodes refuse connections and none has ever responded."""
+        self.known_nodes.has_responded = True
+
     def call(
         self, method: str, *params: Any, timeout_s: float | None = None, wait_s: float = 0.0, changes: bool = True
     ) -> Any:

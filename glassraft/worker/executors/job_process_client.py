@@ -15,7 +15,7 @@ class _JobProcessClient:
     def __init__(self, cluster: NodeAddressesAndCredentials, timeout_s: float) -> None:
         self._transport = LeaderClient(cluster.addresses, timeout_s=timeout_s, access=cluster.access)
         # A new client would give up early if all nodes refuse connections, as they do while a cluster restarts.
-        self._transport.known_nodes.has_responded = True
+        self._transport.use_full_timeout_if_cluster_is_down()
         self._worker_addresses: Sequence[tuple[str, int]] = ()
         self.queue = JobQueue(self._transport)
 
