@@ -53,6 +53,7 @@ from glassraft.playground.challenge_goals import script_up_to_goal_command
 from glassraft.util import console
 from glassraft.util.breakpoints import handle_breakpoints
 from glassraft.util.console import quote_command
+from glassraft.util.host_process import is_hosted, restoring_settings_of_host
 
 ROOT = Path(__file__).parent
 
@@ -323,6 +324,7 @@ def _make_exporter(arguments: argparse.Namespace, parser: argparse.ArgumentParse
 
 
 @console.with_console_error_handling
+@restoring_settings_of_host()
 def main() -> int:
     """Run the command. Return 0 on success, 1 without a display, and 2 for invalid arguments or files."""
     parser = argparse.ArgumentParser(description="Show a running, recorded or simulated Glassraft cluster in a window.")
@@ -382,7 +384,7 @@ def main() -> int:
         elif arguments.logs is not None:
             (export or partial(run_recorded, theme=theme, config=config))(arguments.logs)
         else:
-            if hasattr(os, "nice"):
+            if hasattr(os, "nice") and not is_hosted():  # Only root could raise the priority again.
                 os.nice(NICE_INCREMENT)
             run_window(apply_node_count_override(load(config)), theme=theme, allow_low_rate=arguments.may_glance)
     except DisplayMissing as error:

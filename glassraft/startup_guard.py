@@ -7,6 +7,8 @@ only the syntax of Python 3.6, so that an old Python gets as far as that check.
 import sys
 from types import TracebackType
 
+from glassraft.util.host_process import is_hosted
+
 
 def _excepthook(error_type: type[BaseException], error: BaseException, traceback: TracebackType | None) -> None:
     """Print the traceback of any uncaught exception except `KeyboardInterrupt`."""
@@ -14,4 +16,5 @@ def _excepthook(error_type: type[BaseException], error: BaseException, traceback
         sys.__excepthook__(error_type, error, traceback)
 
 
-sys.excepthook = _excepthook
+if not is_hosted():
+    sys.excepthook = _excepthook

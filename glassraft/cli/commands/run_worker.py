@@ -22,6 +22,7 @@ from glassraft.tasks.default_queue import configured_queue
 from glassraft.tasks.registry import TASKS
 from glassraft.util import dask_cluster
 from glassraft.util.breakpoints import handle_breakpoints
+from glassraft.util.host_process import restoring_settings_of_host
 from glassraft.util.output_errors import ignore_output_errors
 from glassraft.util.plurals import format_count
 from glassraft.util.stop_with_parent import ignore_hangup_without_terminal
@@ -126,6 +127,7 @@ def _list_tasks_command(options: argparse.Namespace) -> None:
     print_as_json_or_text(options, task_list, jobs.format_tasks)
 
 
+@restoring_settings_of_host()
 def _run_worker_command(options: argparse.Namespace) -> None:
     if _supervise_if_needed(options):  # before the tasks are imported, which may fail or start threads
         return
