@@ -140,6 +140,22 @@ def test_summary_names_both_sides_of_a_tie():
 
 
 @pytest.mark.parametrize(
+    ("script", "causes"),
+    [
+        (f"{FIVE_NODES}; cut n1 n2 | n3 n4 n5; cut n5", "the nodes split into groups of 2, 2 and 1"),
+        (f"{FIVE_NODES}; cut n3; cut n4; cut n5", "n3, n4 and n5 cut off"),
+        (
+            "cluster 7 leader=n1; cut n1 n2 | n3 n4; cut n5; cut n6; crash n7",
+            "n7 killed, the others split into groups of 2, 2, 1 and 1",
+        ),
+    ],
+)
+def test_summary_does_not_merge_the_sides_of_a_partition(script, causes):
+    model = show(script).model
+    assert describe_missing_voters(model, compute_quorum_status(model)) == causes
+
+
+@pytest.mark.parametrize(
     ("step", "line"),
     [
         ("crash n3", "n1 denied n2 a vote: n1 still acted as the leader."),

@@ -50,6 +50,13 @@ def word_faults(truth: Truth, missing: Iterable[int]) -> str:
         ids_by_fault.setdefault(_name_fault(truth, id), []).append(id)
     side = truth.nodes.keys() - {id for ids in ids_by_fault.values() for id in ids}
     rivals = [truth.reachable_from(id) for id in ids_by_fault.get("cut off", ())]
+    sides = {frozenset(side), *map(frozenset, rivals)}
+    sizes = sorted(map(len, sides), reverse=True)
+    if len(sides) > 2 and sizes[1] > 1 and sum(sizes) == len(frozenset().union(*sides)):
+        del ids_by_fault["cut off"]
+        faults = "".join(f"{format_nodes(ids)} {fault}, " for fault, ids in ids_by_fault.items())
+        groups = f"{', '.join(map(str, sizes[:-1]))} and {sizes[-1]}"
+        return f"{faults}the {'others' if faults else 'nodes'} split into groups of {groups}"
     if len(side) in map(len, rivals) and all(map(side.isdisjoint, rivals)):
         others = ids_by_fault.pop("cut off")
         if len(side) == 1:

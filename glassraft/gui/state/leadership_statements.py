@@ -38,6 +38,8 @@ class VotersMissing(Statement):
     are_all_killed: bool = False
     tied_side: tuple[int, ...] = ()
     """The other voters, if a group that is cut off from them is just as large."""
+    group_sizes: tuple[int, ...] = ()
+    """The size of each side, if the voters that are cut off would be mistaken for a single side."""
 
     @property
     def causes(self) -> str:
@@ -45,12 +47,18 @@ class VotersMissing(Statement):
         ids_by_cause: dict[str, list[int]] = {}
         for id, state in self.states.items():
             ids_by_cause.setdefault("cut off" if state == "running" else NODE_STATE_LABELS[state], []).append(id)
-        if len(self.tied_side) == 1:
+        if self.group_sizes:
+            del ids_by_cause["cut off"]
+        elif len(self.tied_side) == 1:
             ids_by_cause["cut off from each other"] = [*self.tied_side, *ids_by_cause.pop("cut off")]
         elif self.tied_side:
             others = ids_by_cause.pop("cut off")
             ids_by_cause[f"cut off from {format_nodes(others)}"] = list(self.tied_side)
-        return ", ".join(f"{format_nodes(ids)} {cause}" for cause, ids in ids_by_cause.items())
+        causes = [f"{format_nodes(ids)} {cause}" for cause, ids in ids_by_cause.items()]
+        if self.group_sizes:
+            sizes = format_list([str(size) for size in self.group_sizes])
+            causes.append(f"the {'others' if causes else 'nodes'} split into groups of {sizes}")
+        return ", ".join(causes)
 
     @property
     def text(self) -> str:

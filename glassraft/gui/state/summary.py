@@ -309,11 +309,20 @@ def _find_missing_voters(model: ClusterModel, status: QuorumStatus) -> leadershi
     states = {id: model.node_availability(id) for id in missing}
     if not status.reachable and set(states.values()) == {"killed"}:
         return leadership.VotersMissing(states, model.majority, are_all_killed=True)
-    tied_side = tuple(status.reachable) if _is_tied(model, status.reachable) else ()
+    sizes = _find_group_sizes(model)
+    tied_side = tuple(status.reachable) if not sizes and _is_tied(model, status.reachable) else ()
     match _find_recent_step_down(model):
         case StepDown(at, LeaderSteppedDown(node=id, cause="no_majority")) if at > model.leader_changes.elected_at:
-            return leadership.VotersMissing(states, model.majority, id, tied_side=tied_side)
-    return leadership.VotersMissing(states, model.majority, tied_side=tied_side)
+            return leadership.VotersMissing(states, model.majority, id, tied_side=tied_side, group_sizes=sizes)
+    return leadership.VotersMissing(states, model.majority, tied_side=tied_side, group_sizes=sizes)
+
+
+def _find_group_sizes(model: ClusterModel) -> tuple[int, ...]:
+    """Return the sizes of the sides if there are three or more, unless all but the largest are single nodes."""
+    running = [id for id in model.voters if model.is_node_running(id)]
+    sizes = sorted(map(len, {frozenset(model.find_reachable_voters(id)) for id in running}), reverse=True)
+    is_partition = sum(sizes) == len(running)
+    return tuple(sizes) if is_partition and len(sizes) > 2 and sizes[1] > 1 else ()
 
 
 def _is_tied(model: ClusterModel, side: Collection[int]) -> bool:
