@@ -305,6 +305,21 @@ def test_partition_can_be_watched_before_the_hint_to_heal_it():
     assert choose_action(replace(context, animation_time=LINK_FAULT_WATCH_S)) == Action.HEAL
 
 
+@pytest.mark.parametrize(
+    ("faults", "hint"),
+    [
+        ("cut n5; pause n5", "Click n5 to resume it before you repair its links."),
+        ("cut n5; pause n5; pause n4", "Click n5 to resume it before you repair its links."),
+        ("cut n5; pause n4", "Click “Heal all” to repair the network."),
+        ("cut n4; cut n5; pause n5", "Click “Heal all” to repair the network."),
+    ],
+)
+def test_hint_asks_to_resume_a_paused_node_if_only_its_links_are_cut(faults, hint):
+    context = show(f"{FIVE_NODES}; {faults}")
+    context.model.link_fault_at = context.model.now - LINK_FAULT_WATCH_S - 1
+    assert simple_view.choose_statements(context).hint.text == hint
+
+
 def test_old_partition_is_not_watched_again():
     context = show(f"{FIVE_NODES}; cut n1 | n2 n3 n4 n5")
     context.model.link_fault_at = context.model.now - LINK_FAULT_WATCH_S - 1

@@ -86,6 +86,11 @@ def _can_resume(truth: Truth, id: str) -> bool:
     return _does_click_kill(truth) and truth.nodes[int(id)].process == "paused"
 
 
+def _must_resume_before_healing(truth: Truth, id: str) -> bool:
+    has_running_ends = any(all(truth.nodes[end].process == "running" for end in link) for link in truth.cut_links)
+    return _can_resume(truth, id) and any(int(id) in link for link in truth.cut_links) and not has_running_ends
+
+
 def _is_killed(truth: Truth, id: str | None) -> bool:
     return any(node.process == "killed" and id in (None, str(node.id)) for node in truth.nodes.values())
 
@@ -186,6 +191,7 @@ CONDITIONS_BY_PATTERN: dict[str, Callable[..., bool]] = {
     r"Click the leader to kill it before job (\S+) finishes": _can_kill_during_job,
     r"Click (?:n(\d+)|a grey node) to restart it(, or another node to kill it)?": _can_restart,
     r"Click n(\d+) to resume it": _can_resume,
+    r"Click n(\d+) to resume it before you repair its links": _must_resume_before_healing,
     r"Stop n(\d+) in its terminal to see an election, or submit a job": _can_stop_by_hand,
     r"Start (?:n(\d+)|a grey node) again in its terminal": _can_restart_by_hand,
     r"Click “Heal all” to repair the network": lambda truth: bool(truth.cut_links) and not _is_run_by_hand(truth),

@@ -61,6 +61,7 @@ class Action(Enum):
     STOP_BY_HAND = "Stop {node} in its terminal to see an election, or submit a job."
     RESTART_BY_HAND = "Start {node} again in its terminal."
     RESUME_NODE = "{click} {node} to resume it."
+    RESUME_BEFORE_HEALING = "{click} {node} to resume it before you repair its links."
     HEAL = "{click} “Heal all” to repair the network."
 
 
@@ -105,8 +106,9 @@ def _choose_live_hint(context: RenderContext, summary: Summary, submission: Subm
     model = context.model
     if isinstance(summary.headline, NoLeader | Candidates):
         return Hint(Action.WATCH_ELECTION)
-    if any(model.has_link_fault(*link) for id in model.node_ids for link in model.network_links_of_node(id)):
-        return _choose_partition_hint(context)
+    links = (link for id in model.node_ids for link in model.network_links_of_node(id))
+    if faulty_links := [link for link in links if model.has_link_fault(*link)]:
+        return _choose_partition_hint(context, faulty_links)
     if isinstance(summary.headline, NoQuorum):
         return _choose_recovery(context, Action.RESTART)
     leader = model.leader
@@ -127,12 +129,15 @@ def _choose_live_hint(context: RenderContext, summary: Summary, submission: Subm
     )
 
 
-def _choose_partition_hint(context: RenderContext) -> Hint | None:
+def _choose_partition_hint(context: RenderContext, faulty_links: list[tuple[int, int]]) -> Hint | None:
     leaders = context.model.leaders
     if context.playground_step is not None and len(leaders) > 1 and find_pending_entry(leaders[0]) is None:
         return Hint(Action.SUBMIT_TO_OLD_LEADER, leaders[0].id)
     if not context.features.can_fault_links:
         return None
+    paused = set(_find_nodes(context.model, "paused"))
+    if context.features.can_control_nodes and all(paused.intersection(link) for link in faulty_links):
+        return Hint(Action.RESUME_BEFORE_HEALING, min(paused.intersection(faulty_links[0])))
     fault_at = context.latest_cluster_model.link_fault_at
     is_new = fault_at is None or context.model.now < fault_at + LINK_FAULT_WATCH_S
     age_s = context.view.seconds_since_first_drawn(("link fault", fault_at), context.animation_time, is_new=is_new)
