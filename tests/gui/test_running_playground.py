@@ -6,6 +6,7 @@ from contextlib import closing
 import pytest
 
 from glassraft.gui.state import playground_state
+from glassraft.gui.windows import frame_loop
 from glassraft.gui.windows.playground import PlaygroundWindow
 from glassraft.playground.playground import Playground
 from glassraft.site.app.address import LinkError
@@ -48,6 +49,21 @@ def test_timers_run_down_and_messages_move_until_a_leader_is_elected(driver: Pla
     assert (before.x, before.y) != (after.x, after.y)
     driver.wait_until(lambda: driver.window.model.leader)
     assert driver.window.model.leader.term == 1
+
+
+def test_frame_rate_drops_only_after_two_seconds_without_input_or_change(
+    driver: PlaygroundDriver, screen: Screen
+) -> None:
+    window = driver.window
+    driver.wait_until(lambda: window.model.commit_index == 1 and window._is_quiet)
+    for disturb in (lambda: screen.move_pointer("cluster", 30, 100), lambda: window.run_commands("cut n4 | n5")):
+        disturbed_at = frame_loop.time.monotonic()
+        disturb()
+        driver.wait_for_frames(2)  # The first may have begun earlier.
+        driver.wait_until(lambda: window._is_quiet)
+        assert frame_loop.time.monotonic() - disturbed_at >= 2
+    window.view.tab = "messages"
+    assert not window._is_quiet
 
 
 def test_job_submitted_before_the_first_election_is_committed(driver: PlaygroundDriver) -> None:

@@ -326,6 +326,20 @@ def test_characters_missing_from_font_fall_back_to_ascii(display: str, monkeypat
         root.destroy()
 
 
+def test_cached_image_stays_in_use_until_the_cache_is_cleared(display: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("DISPLAY", display)
+    root = create_root_window()
+    try:
+        blank = tkinter.PhotoImage(master=root, width=1, height=1)
+        cache = ImageCache(root)
+        name = str(cache.get(("dot",), lambda: (root.tk.call(blank, "data", "-format", "png"), 0, 0))[0])
+        assert root.tk.call("image", "inuse", name)
+        cache.clear()
+        assert name not in root.image_names()
+    finally:
+        root.destroy()
+
+
 def test_ctrl_c_interrupts_window(display: str, monkeypatch: pytest.MonkeyPatch, fake_controls: FakeControls) -> None:
     monkeypatch.setenv("DISPLAY", display)
 
