@@ -53,7 +53,8 @@ class _JobBase(TypedDict):
     submitted_ms: int
     """Timestamp of the submission."""
     attempt: int
-    """Number of times that a worker has claimed the job, except claims that it returned unstarted."""
+    """Number of times that a worker has claimed the job. A claim that it returned unstarted counts only if it did not
+    know the task."""
     failures: int
     """Number of failed attempts since the submission or the last manual retry."""
     max_attempts: int

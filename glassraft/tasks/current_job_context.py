@@ -207,6 +207,7 @@ class CurrentJob:
         Raises:
             ResultsGone: A job that had succeeded has been pruned or purged.
             NotFinished: This job was retried manually, and a dependency is unfinished.
+            NoQuorum: The cluster was unavailable for the client's whole timeout.
             NoQueue: Neither a default queue nor the worker's queue is available.
         """
         return fetch_dependency_results(self.after, get_queue_of_job(self), self.id) if self.after else {}

@@ -50,9 +50,7 @@ def test_versions_are_ordered_by_their_numbers() -> None:
     assert sorted(["0.7.10", "0.10.0", "0.1.0", "0.7.2"], key=parse_version) == versions
 
 
-@pytest.mark.parametrize(
-    ("version", "advice"), [("0.1.0", "upgrade the nodes first, then the clients"), ("99.0.0", "upgrade this client")]
-)
+@pytest.mark.parametrize(("version", "advice"), [("0.1.0", "upgrade the node"), ("99.0.0", "upgrade this client")])
 def test_doctor_advises_upgrading_whichever_is_older(
     version: str, advice: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

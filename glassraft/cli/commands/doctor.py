@@ -308,9 +308,9 @@ def check_node(
         )
     elif ping["version"] != __version__:
         is_node_older = parse_version(ping["version"]) < parse_version(__version__)
-        newer = "the nodes first, then the clients" if is_node_older else "this client"
+        older = "the node" if is_node_older else "this client"
         findings.append(
-            Finding(node.name, f"runs version {ping['version']}, but this client is {__version__}", f"upgrade {newer}")
+            Finding(node.name, f"runs version {ping['version']}, but this client is {__version__}", f"upgrade {older}")
         )
     findings += [*check_repair(node, state), *check_certificate(config, node, access)]
     return [finding for finding in findings if finding.to_do or _has_raft_state(state)], state
