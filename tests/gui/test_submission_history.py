@@ -96,3 +96,14 @@ def test_full_card_still_shows_the_latest_single_job():
     card = events_card.fit_card(show_faults_between_jobs(1), 200)
     assert card.has_earlier_events
     assert read(card)[-1] == "A submission was committed as job j4x0."
+
+
+def test_earlier_series_of_jobs_does_not_hide_the_latest_job_on_a_full_card():
+    context = show("; ".join([FIVE_NODES, propose(3), *FAULTS, "propose n1 last"]))
+    assert read(events_card.fit_card(context, 200))[-1] == "A submission was committed as job last."
+
+
+def test_merged_line_is_not_repeated():
+    script = f"{FIVE_NODES}; cut n1; {propose(3)}; heal; heartbeat n1; {propose(3, name='k')}"
+    lines = list_submissions(script)
+    assert lines[1:] == ["Several submissions were committed, including job k2."]
