@@ -12,6 +12,7 @@ and `scripted_timers.py` each serve one view. `job_cards.py` words the facts abo
 `user_requests.py` covers the time before a leader has accepted it.
 `notable_events.py` collects the `past_statements.py` that are listed when no steps are current.
 `link_changes.py` adds the `link_statements.py`, and `received_messages.py` the causes of step-downs.
+`submission_history.py` adds the lines about jobs, which only the card with all events has.
 `shared_lines.py` merges repetitions, and `event_ranking.py` chooses the lines that stay.
 `skipped_events.py` finds what the user missed by acting during a replay.
 `milestones.py` finds what must be shown after a pause. `configurations.py` compares the nodes' lists of voters.
