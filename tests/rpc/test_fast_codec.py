@@ -1,7 +1,13 @@
 """Tests of the codec's fast path: it must either agree with the XML parser or leave the message to the parser."""
 
+import os
 import random
+import re
+import signal
+import threading
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -10,6 +16,7 @@ from hypothesis import strategies as st
 
 from glassraft.rpc import codec, fast_codec
 from glassraft.rpc.codec import MalformedMessage, decode_call, decode_reply, encode_call, encode_reply
+from tests.support.forks import run_in_fork
 
 CORRUPTIONS_PER_MESSAGE = 400
 """The fast path rejects most corrupted messages, and a corruption is much cheaper than a new example."""
@@ -164,3 +171,29 @@ def test_fast_path_decodes_common_replies(reply: dict[str, Any]) -> None:
 )
 def test_fast_path_leaves_unusual_encodings_to_parser(written: str, instead: str) -> None:
     assert fast_codec.try_decode_call(SUBMIT.replace(written, instead, 1)) is None
+
+
+@pytest.mark.skipif(not hasattr(os, "fork"), reason="this platform has no fork")
+def test_child_can_decode_if_it_is_forked_while_another_thread_compiles_a_template(monkeypatch) -> None:
+    template = fast_codec.build_call_template("Ping")
+    is_compiling = threading.Event()
+    may_finish = threading.Event()
+
+    def compile_slowly_once(*arguments):
+        if not is_compiling.is_set():
+            is_compiling.set()
+            may_finish.wait(60)
+        return re.compile(*arguments)
+
+    def decode_unless_blocked() -> str:
+        signal.signal(signal.SIGALRM, signal.SIG_DFL)
+        signal.alarm(20)
+        return str(template.decode("another message"))
+
+    monkeypatch.setattr(fast_codec, "re", SimpleNamespace(compile=compile_slowly_once, ASCII=re.ASCII))
+    with ThreadPoolExecutor(1) as pool:
+        pool.submit(template.decode, "")
+        assert is_compiling.wait(60)
+        decoded = run_in_fork(decode_unless_blocked)
+        may_finish.set()
+    assert decoded == "None"
