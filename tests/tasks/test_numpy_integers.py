@@ -218,7 +218,12 @@ def test_field_that_a_descriptor_would_load_is_not_read() -> None:
     assert loads == []
 
 
-@pytest.mark.parametrize("target", [SimpleNamespace(id=2**60), Order(orderId=2**60)])
+class SubscriptableRecord(SimpleNamespace):
+    def __getitem__(self, name: str) -> Any:
+        return getattr(self, name)
+
+
+@pytest.mark.parametrize("target", [SimpleNamespace(id=2**60), SubscriptableRecord(id=2**60), Order(orderId=2**60)])
 def test_lazy_proxy_is_treated_like_its_target(target: Any) -> None:
     assert encode(Customer, SimpleLazyObject(lambda: target)) == {"id": 2**60}
 
