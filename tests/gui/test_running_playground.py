@@ -199,6 +199,16 @@ def show_simple_view(driver: PlaygroundDriver) -> None:
     driver.wait_until(lambda: "queue" in driver.window.panels.display_lists)
 
 
+def test_hint_offers_to_heal_the_links_of_a_paused_node_because_a_playground_can(driver: PlaygroundDriver) -> None:
+    show_simple_view(driver)
+    follower = wait_for_leader(driver) % 5 + 1
+    driver.window.run_commands(f"cut n{follower}", f"pause n{follower}")
+    driver.wait_until(lambda: any("repair" in text for text in panel_texts(driver, "tabs")))
+    assert "Click “Heal all” to repair the network." in panel_texts(driver, "tabs")
+    driver.press("h")
+    driver.wait_until(lambda: f"Click n{follower} to resume it." in panel_texts(driver, "tabs"))
+
+
 @pytest.mark.thorough
 def test_job_is_counted_up_to_a_majority_and_finishes_although_its_leader_is_killed(driver: PlaygroundDriver) -> None:
     show_simple_view(driver)

@@ -87,6 +87,8 @@ def _can_resume(truth: Truth, id: str) -> bool:
 
 
 def _must_resume_before_healing(truth: Truth, id: str) -> bool:
+    if truth.history.setting == "playground":
+        return False
     has_running_ends = any(all(truth.nodes[end].process == "running" for end in link) for link in truth.cut_links)
     return _can_resume(truth, id) and any(int(id) in link for link in truth.cut_links) and not has_running_ends
 

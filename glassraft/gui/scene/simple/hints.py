@@ -136,7 +136,8 @@ def _choose_partition_hint(context: RenderContext, faulty_links: list[tuple[int,
     if not context.features.can_fault_links:
         return None
     paused = set(_find_nodes(context.model, "paused"))
-    if context.features.can_control_nodes and all(paused.intersection(link) for link in faulty_links):
+    is_real = context.playground_step is None  # A simulated network heals the links of a paused node too.
+    if is_real and context.features.can_control_nodes and all(paused.intersection(link) for link in faulty_links):
         return Hint(Action.RESUME_BEFORE_HEALING, min(paused.intersection(faulty_links[0])))
     fault_at = context.latest_cluster_model.link_fault_at
     is_new = fault_at is None or context.model.now < fault_at + LINK_FAULT_WATCH_S
