@@ -4,6 +4,7 @@ from dataclasses import replace
 
 import pytest
 
+from glassraft.gui.scenario_files import read_scenario
 from glassraft.gui.scene.overlays import events_card
 from glassraft.gui.state import notable_events
 from glassraft.gui.state.past_statements import PastSubmission
@@ -11,6 +12,7 @@ from tests.gui.cluster_models import build_model
 from tests.gui.event_streams import MEMBERS, EventScript
 from tests.gui.scripted_runs import FIVE_NODES, LOST_AND_RETRIED, show
 from tests.gui.text_fit import find_text_problems
+from tests.support.scripts import ROOT
 
 FAULTS = ["crash n5", "restart n5", "pause n4", "resume n4", "crash n3"]
 
@@ -53,6 +55,17 @@ def read(card):
 )
 def test_card_shows_the_fate_of_a_submission(script, lines):
     assert list_submissions(script) == lines
+
+
+def test_entry_is_not_listed_as_lost_if_a_broken_rule_lets_it_overwrite_a_committed_one():
+    figure_8 = read_scenario(ROOT / "lessons/classic/06_an_old_entry_on_a_majority.txt", 3)[1]
+    assert list_submissions(figure_8)[1:] == [
+        "n1 appended a job submission as entry 2.",
+        "n5 appended a job submission as entry 2.",
+        "The submission in n1's entry 2 was committed as job x.",
+        "The submission in n5's entry 2 was committed as job y.",
+        "A submission was committed as job v.",
+    ]
 
 
 @pytest.mark.parametrize("has_leader", [False, True])
