@@ -68,6 +68,11 @@ def test_entry_is_not_listed_as_lost_if_a_broken_rule_lets_it_overwrite_a_commit
     ]
 
 
+def test_entry_is_not_listed_as_committed_if_a_broken_rule_only_applies_it():
+    script = f"{FIVE_NODES} broken=applies-before-commit; cut n1; submit c n1 x; timeout n2; heal; heartbeat n2"
+    assert list_submissions(script)[1:] == ["The submission in n1's entry 2 was lost before its commit."]
+
+
 @pytest.mark.parametrize("has_leader", [False, True])
 def test_refusals_share_a_line_and_a_redirection_to_the_leader_has_none(has_leader):
     script = EventScript()
