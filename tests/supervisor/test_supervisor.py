@@ -31,7 +31,7 @@ import signal, sys, time
 signal.signal(signal.SIGTERM, lambda *_: sys.exit(0))
 print("n1 serves 127.0.0.1:1 (pid 1)", flush=True)
 while True:
-    time.sleep(60)
+    time.sleep(0.05)  # If the signal arrives just before a sleep, Python runs its handler only afterwards.
 """
 FAILING_SCRIPT = """
 import sys

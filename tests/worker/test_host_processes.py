@@ -200,7 +200,8 @@ if __name__ == "__main__":
     print(own_child.wait())
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(9))
     os.kill(1, signal.SIGTERM)
-    time.sleep(60)
+    while True:
+        time.sleep(0.05)  # If the signal arrives just before a sleep, Python runs its handler only afterwards.
 """
 
 
