@@ -38,6 +38,7 @@ CONFLICTS = {
     "50353e12": {},
     "b0f36228": {},
     "7725c426": {},
+    "61c6d6ba": {},
 }
 """The parameters whose positions differ between the releases. The later release wins, as the upgrade page says."""
 

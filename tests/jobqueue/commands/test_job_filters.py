@@ -13,6 +13,7 @@ KEYS_BY_RELEASED_VERSION = {
     8: set(),
     9: set(),
     10: set(),
+    11: set(),
 }
 
 
