@@ -85,6 +85,19 @@ def test_refusals_share_a_line_and_a_redirection_to_the_leader_has_none(has_lead
     assert lines == ([] if has_leader else ["A client tried to submit a job, but there was no leader."])
 
 
+def test_refusal_soon_after_an_append_does_not_share_the_line_of_an_earlier_refusal():
+    script = EventScript()
+    script.start(*MEMBERS)
+    script.write(2, "answer", method="Submit", outcome="not_leader", ms=1.0)
+    script.elect(1, 2, 3)
+    script.append(1, 1, "Submit")
+    script.elapsed_s += 1
+    script.write(1, "stop", reason="stopped by SIGTERM")
+    script.write(2, "answer", method="Submit", outcome="not_leader", ms=1.0)
+    events = build_model(script).notable_events.list_all()
+    assert [event.stage for event in events if isinstance(event, PastSubmission)] == ["refused", "appended", "refused"]
+
+
 def test_short_list_has_no_submissions():
     assert not any(isinstance(event, PastSubmission) for event in show(LOST_AND_RETRIED).notable_events)
 
