@@ -5,13 +5,13 @@ import random
 import re
 import signal
 import threading
-from collections.abc import Iterator
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from types import SimpleNamespace
 from typing import Any
 
 import pytest
-from hypothesis import given
+from hypothesis import Phase, find, given, settings
 from hypothesis import strategies as st
 
 from glassraft.rpc import codec, fast_codec
@@ -20,6 +20,13 @@ from tests.support.forks import run_in_fork
 
 CORRUPTIONS_PER_MESSAGE = 400
 """The fast path rejects most corrupted messages, and a corruption is much cheaper than a new example."""
+
+
+def structs(members: dict[str, st.SearchStrategy[Any]]) -> st.SearchStrategy[dict[str, Any]]:
+    """Generate structs in the given order, which the fast path requires, as well as shuffled ones."""
+    shuffled = st.fixed_dictionaries(members)
+    return shuffled.map(lambda struct: {name: struct[name] for name in members}) | shuffled
+
 
 texts = st.text(st.characters(min_codepoint=32, max_codepoint=126), max_size=30) | st.sampled_from(
     ['{"a":"<b>&amp;"}', "&lt;", "&amp;lt;", "&", "]]>", "\t", "\r\n", "é", "<![CDATA[", ""]
@@ -37,10 +44,10 @@ calls = (
     | st.tuples(st.just("Complete"), st.tuples(texts, naturals, texts))
     | st.tuples(st.just("CompleteMany"), st.tuples(texts))
     | st.tuples(st.just("Wait"), st.tuples(texts, naturals))
-    | st.tuples(st.just("AppendEntries"), st.tuples(*append, st.fixed_dictionaries({**context, "round": naturals})))
+    | st.tuples(st.just("AppendEntries"), st.tuples(*append, structs({**context, "round": naturals})))
     | st.tuples(
         st.just("AppendEntries"),
-        st.tuples(*append, st.fixed_dictionaries({**context, "applied": naturals, "digest": texts, "round": naturals})),
+        st.tuples(*append, structs({**context, "applied": naturals, "digest": texts, "round": naturals})),
     )
     | st.tuples(st.sampled_from(["Submit", "Take"]), st.tuples(texts, st.booleans()))
 )
@@ -48,7 +55,7 @@ replies = (
     st.fixed_dictionaries({"job": texts, "index": naturals})
     | st.fixed_dictionaries({"jobs": texts}, optional={"index": naturals, "quiet": st.booleans()})
     | st.fixed_dictionaries({"state": texts})
-    | st.fixed_dictionaries(
+    | structs(
         {**context, "term": naturals, "why": texts, "success": st.booleans(), "round": naturals, "matchIndex": naturals}
     )
     | st.fixed_dictionaries({"job": naturals})
@@ -75,9 +82,14 @@ def corrupt(body: bytes, rng: random.Random) -> bytes:
     return bytes(data)
 
 
-def iter_corruptions(body: bytes, rng: random.Random) -> Iterator[bytes]:
-    """Yield corrupted copies of the message that are ASCII, because only those reach the fast path."""
-    return filter(bytes.isascii, (corrupt(body, rng) for _ in range(CORRUPTIONS_PER_MESSAGE)))
+def decode_corruptions(body: bytes, try_decode: Callable[[str], Any], rng: random.Random) -> dict[bytes, Any]:
+    """Return the fast path's result for each corrupted copy of the message that it accepts."""
+    decoded_by_copy = {}
+    for _ in range(CORRUPTIONS_PER_MESSAGE):
+        copy = corrupt(body, rng)
+        if copy != body and copy.isascii() and (decoded := try_decode(copy.decode("ascii"))) is not None:
+            decoded_by_copy[copy] = decoded
+    return decoded_by_copy
 
 
 @pytest.mark.thorough
@@ -99,17 +111,35 @@ def test_decoded_reply_matches_parser(reply: dict[str, Any]) -> None:
 @pytest.mark.thorough
 @given(calls, st.randoms(use_true_random=True))
 def test_fast_path_matches_parser_on_corrupted_calls(call: tuple[str, tuple[Any, ...]], chance: random.Random) -> None:
-    for body in iter_corruptions(encode_call(*call), chance):
-        if (decoded := fast_codec.try_decode_call(body.decode("ascii"))) is not None:
-            assert repr(decoded) == repr(decode_with_parser(body)), body
+    for body, decoded in decode_corruptions(encode_call(*call), fast_codec.try_decode_call, chance).items():
+        assert repr(decoded) == repr(decode_with_parser(body)), body
 
 
 @pytest.mark.thorough
 @given(replies, st.randoms(use_true_random=True))
 def test_fast_path_matches_parser_on_corrupted_replies(reply: dict[str, Any], chance: random.Random) -> None:
-    for body in iter_corruptions(encode_reply(reply), chance):
-        if (decoded := fast_codec.try_decode_reply(body.decode("ascii"))) is not None:
-            assert repr((None, [decoded])) == repr(decode_with_parser(body)), body
+    for body, decoded in decode_corruptions(encode_reply(reply), fast_codec.try_decode_reply, chance).items():
+        assert repr((None, [decoded])) == repr(decode_with_parser(body)), body
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    ("bodies", "try_decode", "marker"),
+    [
+        pytest.param(
+            calls.map(lambda call: encode_call(*call)), fast_codec.try_decode_call, b"AppendEntries", id="calls"
+        ),
+        pytest.param(replies.map(encode_reply), fast_codec.try_decode_reply, b"matchIndex", id="replies"),
+    ],
+)
+def test_some_corrupted_raft_messages_reach_the_fast_path(bodies, try_decode, marker: bytes) -> None:
+    """Otherwise the two tests above could pass without a comparison. Raft's messages are the least likely to match."""
+    search = settings(max_examples=1_000, phases=[Phase.generate], database=None)
+    assert find(
+        bodies,
+        lambda body: marker in body and bool(decode_corruptions(body, try_decode, random.Random(0))),
+        settings=search,
+    )
 
 
 def test_heartbeat_reply_with_a_status_report_uses_the_fast_path() -> None:
