@@ -128,11 +128,12 @@ def test_installed_command_reports_missing_cluster_or_tasks(bin_dir: Path, tmp_p
     assert (process.returncode, "No module named 'nowhere'" in process.stderr) == (2, True)
 
 
-def test_installed_worker_runs_jobs_from_other_directory_given_node_address(
+def test_installed_worker_runs_jobs_from_other_directory_given_follower_address(
     bin_dir: Path, tmp_path: Path, make_cluster: MakeCluster
 ) -> None:
-    cluster = make_cluster(1)
-    address = f"127.0.0.1:{cluster.config.nodes[0].port}"
+    cluster = make_cluster(2)
+    [follower] = cluster.followers(cluster.leader().id)
+    address = f"127.0.0.1:{cluster.config.node(follower).port}"
     directory = tmp_path / "elsewhere"
     directory.mkdir()
     (directory / "reports.py").write_text(TASK_MODULE, encoding="utf-8")
