@@ -9,6 +9,7 @@ from glassraft.gui.scene import RenderContext
 from glassraft.gui.scene.simple import queue_panel
 from glassraft.gui.state.cluster_model import ClusterModel
 from glassraft.gui.state.view_state import ViewState
+from tests.gui.cluster_models import build_model
 from tests.gui.drawn_state import shapes_by_key
 from tests.gui.event_streams import EventScript
 from tests.gui.text_fit import find_text_problems, measure_widest_font
@@ -45,6 +46,25 @@ def test_burst_fills_each_column_with_its_own_jobs_and_all_are_counted(height, r
     assert len(columns) == 3 * rows
     assert all(job.startswith(states[column]) for job, column in columns.items())
     assert shapes_by_key(drawn.shapes)["column 0"].text == "waiting: 100"
+
+
+@pytest.mark.parametrize("width", [358, WIDTH])
+@pytest.mark.parametrize("has_applied", [False, True])
+def test_queue_is_called_unreliable_only_once_nodes_have_applied_different_entries(has_applied, width):
+    script = EventScript(members=[1, 2])
+    script.start(1, 2)
+    for node in (1, 2):
+        script.set_term(node, node)
+        script.append(node, 1)
+        script.commit(node, 1, 0)
+    script.apply(1, 1, 1, ("x", "", "ready"))
+    if has_applied:
+        script.apply(2, 1, 1, ("y", "", "ready"))
+    height = layout.MIN_QUEUE_HEIGHT
+    context = RenderContext(build_model(script), ViewState(), LIGHT_THEME, measure_widest_font, width, height)
+    drawn = queue_panel.draw(context)
+    assert any("unreliable" in getattr(shape, "text", "") for shape in drawn.shapes) == has_applied
+    assert not list(find_text_problems(drawn, width, height))
 
 
 def test_single_job_slides_in_from_the_previous_column():
