@@ -1,13 +1,17 @@
 """Tests of `cancel`, `retry` and `purge` with filters, and of bulk operations, batches and tags."""
 
 import json
+from contextlib import nullcontext
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 
 import jobs  # noqa: F401  # Registers the sample tasks.
-from glassraft.cli import exit_codes
+from glassraft.cli import exit_codes, options
 from glassraft.cli.format import batches
+from glassraft.client.batches import Bulk
+from glassraft.errors import NoQuorum
 from tests.conftest import MakeCluster
 
 
@@ -44,6 +48,27 @@ def test_command_requires_either_job_ids_or_filter(call: Any, arguments: tuple[s
     status, _, message = call(*arguments)
     assert status == exit_codes.REQUEST_REJECTED
     assert message == "jobs.py: specify either job IDs or a filter such as --state or --queue"
+
+
+@pytest.mark.parametrize(
+    ("command", "error", "continues"),
+    [
+        ("retry --state dead", NoQuorum, True),
+        ("retry --state dead", KeyboardInterrupt, True),
+        ("purge --state dead", NoQuorum, False),
+        ("bulk b7 --wait", NoQuorum, False),
+        ("bulk b7 --wait", KeyboardInterrupt, True),
+    ],
+)
+def test_operation_is_said_to_continue_after_ctrl_c_or_an_outage_that_follows_its_start(
+    call: Any, monkeypatch: pytest.MonkeyPatch, command: str, error: type[BaseException], continues: bool
+) -> None:
+    queue = Mock(get_bulk=Mock(side_effect=error), purge_where=Mock(side_effect=error))
+    queue.retry_where.return_value = queue.bulk.return_value = Bulk.of(queue, "b7")
+    monkeypatch.setattr(options, "open_queue", lambda _: nullcontext(queue))
+    status, _, message = call(*command.split())
+    assert status == (exit_codes.NO_QUORUM if error is NoQuorum else exit_codes.INTERRUPTED)
+    assert ("the operation continues on the cluster; `bulk b7` shows" in message) == continues
 
 
 def test_bulk_progress_reports_rejected_jobs() -> None:
