@@ -154,9 +154,8 @@ def test_nodes_of_different_clusters_are_advised_to_check_addresses_before_delet
 ) -> None:
     (finding,) = check_membership(make_config(3), {1: make_state("one"), 2: make_state("other")})
     assert "the nodes belong to different clusters: n1 to one, n2 to other" in finding
-    assert (
-        finding.to_do.index("check the addresses") < finding.to_do.index("disposable") < finding.to_do.index("delete")
-    )
+    phrases = ["check the addresses", "--recover", "--join", "created separately", "disposable", "delete"]
+    assert sorted(phrases, key=finding.to_do.index) == phrases
 
 
 @pytest.mark.parametrize("old_one_runs", [False, True])
