@@ -2,9 +2,11 @@
 
 import subprocess
 import sys
+from unittest.mock import Mock
 
 import pytest
 
+import cluster
 from glassraft.config import Config
 from glassraft.util.entry_script_paths import SCRIPTS_DIR
 from tests.support.loaded_modules import UNUSED_BY_NODE_COMMAND, list_modules_of_node
@@ -48,3 +50,16 @@ def test_node_command_does_not_import_what_other_commands_need(config: Config) -
     loaded = list_modules_of_node(sys.executable, "-m", "glassraft", "node", config=config, directory=SCRIPTS_DIR)
     assert "glassraft.raft.server" in loaded
     assert loaded & {*UNUSED_AT_STARTUP, *UNUSED_BY_NODE_COMMAND} == {"glassraft.cli"}
+
+
+def test_error_in_the_code_of_a_node_is_raised_before_any_node_starts(
+    config: Config, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(sys, "dont_write_bytecode", False)
+    supervisor = Mock(config=config, copying_s=0, statuses=dict)
+    cluster.start_nodes(supervisor, Mock(), Mock())  # The first start leaves bytecode behind.
+    supervisor.reset_mock()
+    monkeypatch.setitem(sys.modules, "node", None)
+    with pytest.raises(ImportError):
+        cluster.start_nodes(supervisor, Mock(), Mock())
+    supervisor.start_all.assert_not_called()
