@@ -1,5 +1,6 @@
 """cluster.py counts only voters in a majority, and `--fresh` deletes nothing if the start must fail."""
 
+import hashlib
 import shutil
 import sys
 from contextlib import closing
@@ -12,6 +13,7 @@ import pytest
 import cluster
 from glassraft.auth.secret_generation import make_certificates
 from glassraft.errors import ConfigError, GlassraftError
+from glassraft.jobqueue import backup_file
 from glassraft.node.bootstrap import node_identity_from_config
 from glassraft.node.preflight import run_preflight_checks
 from glassraft.raft.configuration import Configuration, encode_configuration
@@ -21,6 +23,7 @@ from glassraft.storage.node_identity import FileInUse
 from glassraft.supervisor import LeaderWatch, leader_discovery
 from glassraft.supervisor.console_status_output import ClusterStatusPrinter
 from tests.support.live_cluster import write_config
+from tests.support.queue_driver import new_queue
 
 
 @pytest.fixture
@@ -89,6 +92,23 @@ def test_fresh_with_new_addresses_deletes_nothing(config, assert_fresh_is_reject
 def test_fresh_deletes_nothing_while_an_unlisted_node_runs(config, assert_fresh_is_rejected):
     with open_n2(config):
         assert_fresh_is_rejected(config, "--nodes", "1", error=FileInUse)
+
+
+@pytest.mark.parametrize("has_matching_sha256", [False, True], ids=["damaged file", "backup of a damaged queue"])
+def test_fresh_deletes_nothing_if_the_backup_is_damaged(
+    config, assert_fresh_is_rejected, tmp_path, has_matching_sha256
+):
+    with new_queue() as queue:
+        queue.submit(args=["account-1000"])
+        intact = queue.connection.serialize()
+    backup = backup_file.write(tmp_path / "backup", [intact], hashlib.sha256(intact).hexdigest(), 0, "1.2")
+    damaged = intact.replace(b"account-1000", b"account-1001")
+    trailer = backup.path.read_bytes().removeprefix(intact).decode()
+    if has_matching_sha256:
+        trailer = trailer.replace(backup.sha256, hashlib.sha256(damaged).hexdigest())
+    backup.path.write_bytes(damaged + trailer.encode())
+    problem = "do not match their checksum" if has_matching_sha256 else "SHA-256 checksum mismatch"
+    assert_fresh_is_rejected(config, "--restore", str(backup.path), error=backup_file.BadBackup, match=problem)
 
 
 def test_fresh_deletes_nothing_if_the_secrets_are_missing(config, assert_fresh_is_rejected, tmp_path):
