@@ -15,9 +15,10 @@ from glassraft.node.repair_client import explain_missing_leader
 from glassraft.node.repair_record import RepairRecord, read_repair_record, write_repair_record
 from glassraft.node.shutdown import ShutdownRequest
 from glassraft.replica.disk_damage import CommittedEntriesLost
-from glassraft.storage import node_files
+from glassraft.storage import node_files, queue_file
 from glassraft.storage.node_identity import DamagedQueueFile, DamagedRaftFile, DiskFailed
 from glassraft.storage.repair import RepairRefused
+from tests.storage.samples import flip_bit
 
 RECORD = RepairRecord("found", "a cause", "c", "token", 0, {str(id): f"host:{id}" for id in (1, 2, 3)}, [1, 2, 3])
 
@@ -68,6 +69,18 @@ def test_bug_is_logged_although_shutdown_is_requested_during_the_check(stopped_n
     monkeypatch.setattr("glassraft.node.repair.open_and_repair", open_and_stop)
     stopped_node.repair.open_files(KeyError("key"))
     assert "a bug in the code raised KeyError: 'key'" in last_log_line(stopped_node.config)
+
+
+@pytest.mark.sampled(2)
+@pytest.mark.parametrize("failure", [KeyError("key"), DamagedQueueFile("page 7")], ids=["apparent bug", "damage"])
+def test_file_that_is_too_large_to_verify_at_startup_is_verified_after_a_failure(stopped_node, monkeypatch, failure):
+    monkeypatch.setattr(queue_file, "MAX_BYTES_VERIFIED_AT_STARTUP", 0)
+    path = stopped_node.config.queue_file(1)
+    flip_bit(path, path.stat().st_size - 1)
+    files = stopped_node.repair.open_files(failure)
+    assert files is not None
+    with closing(files):
+        assert [repair.kind for repair in files.repairs] == ["replay"]
 
 
 def test_restart_in_the_same_process_is_not_a_crash(stopped_node: node.Node) -> None:
