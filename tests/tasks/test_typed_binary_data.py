@@ -1,0 +1,120 @@
+"""Tests that a typed task's binary data arrives intact, or is rejected with a remedy that works."""
+
+import base64
+import random
+from collections.abc import Iterable
+from typing import Annotated
+
+import pytest
+from pydantic import Base64Bytes, Base64Str, Base64UrlBytes, BaseModel, ConfigDict, Field, create_model
+from typing_extensions import TypeAliasType
+
+from glassraft import BadArgument
+from glassraft.tasks.pydantic_codec import CallCodec
+
+REMEDY = r"use base64\.b64encode\(data\)\.decode\(\)"
+FILES = [b"\x89PNG\r\n" + random.Random(size).randbytes(size) for size in range(100, 130)]
+
+
+class Upload(BaseModel):
+    data: Base64Bytes
+
+
+class RawUpload(BaseModel):
+    model_config = ConfigDict(ser_json_bytes="base64", val_json_bytes="base64")
+    data: bytes
+    thumbnails: list[bytes] = []
+
+
+def make_codec(annotation):
+    def echo(value): ...
+
+    echo.__annotations__ = {"value": annotation, "return": annotation}
+    return CallCodec("echo", echo)
+
+
+def send_argument(codec, value):
+    args, _ = codec.decode_call(*codec.encode_call([value], {}))
+    return args[0]
+
+
+def send_result(codec, value):
+    return codec.decode_result(codec.encode_result(value))
+
+
+@pytest.mark.parametrize("send", [send_argument, send_result])
+@pytest.mark.parametrize(
+    ("annotation", "pack", "unpack"),
+    [
+        (list[Base64Bytes], lambda data: [data], lambda value: value[0]),
+        (list[Base64UrlBytes] | None, lambda data: [data], lambda value: value[0]),
+        (Iterable[Base64Bytes], lambda data: iter([data]), lambda value: value[0]),
+        (dict[str, Base64Bytes], lambda data: {"a": data}, lambda value: value["a"]),
+        (Upload, lambda data: {"data": data}, lambda value: value.data),
+        (tuple[Upload, Upload], lambda data: [{"data": data}] * 2, lambda value: value[1].data),
+    ],
+)
+def test_raw_file_in_a_container_is_rejected_and_arrives_once_encoded(send, annotation, pack, unpack):
+    codec = make_codec(annotation)
+    for data in FILES:
+        with pytest.raises(BadArgument, match=REMEDY):
+            send(codec, pack(data))
+        for encoded in (base64.b64encode(data).decode(), base64.b64encode(data), base64.encodebytes(data)):
+            assert unpack(send(codec, pack(encoded))) == data
+
+
+@pytest.mark.parametrize(
+    ("annotation", "value"),
+    [
+        (Base64Bytes, bytearray(8)),
+        (Base64Bytes, "data:image/jpeg;base64,/9j/"),
+        (Base64Bytes, "data:image/png;base64,/9j/"),
+        (Base64Bytes, "YQ==YQ=="),
+        (Base64Bytes, "____YQ=="),
+        (Base64Bytes, "'YQ=='"),
+        (Base64Bytes, "some data"),
+        (Base64Str, "\N{SNOWMAN}"),
+        (Base64Str, "Hello, world"),
+    ],
+)
+def test_malformed_base64_is_rejected_with_the_remedy(annotation, value):
+    with pytest.raises(BadArgument, match=REMEDY):
+        make_codec(annotation).encode_call([value], {})
+
+
+@pytest.mark.parametrize("layout", ["{}", "{}\r\n", '"{}"', "\ufeff{}", "{}=="])
+def test_base64_text_may_be_quoted_or_come_from_a_file(layout):
+    text = layout.format(base64.b64encode(FILES[0]).decode())
+    assert send_argument(make_codec(Base64Bytes), text) == FILES[0]
+
+
+def test_url_safe_alphabet_is_accepted_for_its_own_type():
+    assert send_argument(make_codec(Base64UrlBytes), "-___") == b"\xfb\xff\xff"
+
+
+def test_job_that_was_stored_with_malformed_base64_can_still_be_read():
+    assert make_codec(Base64Bytes).decode_call(["'YQ=='"], {}) == ([b"a"], {})
+
+
+@pytest.mark.parametrize("send", [send_argument, send_result])
+def test_model_that_the_manual_recommends_preserves_any_bytes(send):
+    codec = make_codec(list[RawUpload])
+    for data in (*FILES, b"test", b""):
+        fields = {"data": data, "thumbnails": [data]}
+        assert [dict(each) for each in send(codec, [RawUpload(**fields), fields])] == [fields] * 2
+
+
+@pytest.mark.parametrize("data", ["YQ==", b"YQ=="])
+@pytest.mark.parametrize(
+    ("config", "kind", "given"),
+    [
+        (ConfigDict(coerce_numbers_to_str=True), str, 1),
+        (ConfigDict(str_strip_whitespace=True), str, " 1"),
+        (ConfigDict(regex_engine="python-re"), Annotated[str, Field(pattern="(?=1)")], "1"),
+    ],
+)
+def test_repeated_type_alias_keeps_the_settings_of_its_model(config, kind, given, data):
+    alias = TypeAliasType("Name", kind)
+    model = create_model("Form", __config__=config, first=alias, last=alias, data=Base64Bytes)
+    received = send_argument(make_codec(model), {"first": given, "last": given, "data": data})
+    assert dict(received) == {"first": "1", "last": "1", "data": b"a"}
