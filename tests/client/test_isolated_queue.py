@@ -128,6 +128,7 @@ async def submits_with_own_async_client():
 @pytest.mark.parametrize(
     "parent", [submits_with_configured_client, submits_with_own_async_client], ids=["sync", "async"]
 )
+@pytest.mark.usefixtures("short_polls")
 def test_client_without_a_cluster_uses_the_queue_of_each_jobs_worker(no_cluster, parent):
     client = JobQueue()
     configure(client)

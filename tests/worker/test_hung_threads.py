@@ -18,6 +18,8 @@ from tests.support.live_cluster import eventually
 from tests.support.workers import running_workers, tasks_in_modules
 from tests.worker import hanging_tasks
 
+pytestmark = pytest.mark.usefixtures("short_polls")
+
 TASKS = tasks_in_modules(hanging_tasks)
 TIMEOUT_S = 60
 
