@@ -3,7 +3,7 @@
 import base64
 import random
 from collections.abc import Iterable
-from typing import Annotated
+from typing import Annotated, NamedTuple
 
 import pytest
 from pydantic import Base64Bytes, Base64Str, Base64UrlBytes, BaseModel, ConfigDict, Field, create_model
@@ -118,3 +118,15 @@ def test_repeated_type_alias_keeps_the_settings_of_its_model(config, kind, given
     model = create_model("Form", __config__=config, first=alias, last=alias, data=Base64Bytes)
     received = send_argument(make_codec(model), {"first": given, "last": given, "data": data})
     assert dict(received) == {"first": "1", "last": "1", "data": b"a"}
+
+
+def test_repeated_named_tuple_keeps_the_settings_of_its_model():
+    class Address(NamedTuple):
+        city: str
+
+    class Label(Upload, str_strip_whitespace=True):
+        sender: Address
+        to: Address
+
+    label = send_argument(make_codec(Label), {"sender": Address("Ulm "), "to": Address("Rome"), "data": "YQ=="})
+    assert label.sender.city == "Ulm"
