@@ -52,14 +52,14 @@ def test_node_command_does_not_import_what_other_commands_need(config: Config) -
     assert loaded & {*UNUSED_AT_STARTUP, *UNUSED_BY_NODE_COMMAND} == {"glassraft.cli"}
 
 
-def test_error_in_the_code_of_a_node_is_raised_before_any_node_starts(
-    config: Config, monkeypatch: pytest.MonkeyPatch
+def test_error_in_the_code_of_a_node_is_printed_before_any_node_starts(
+    config: Config, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.setattr(sys, "dont_write_bytecode", False)
     supervisor = Mock(config=config, copying_s=0, statuses=dict)
     cluster.start_nodes(supervisor, Mock(), Mock())  # The first start leaves bytecode behind.
     supervisor.reset_mock()
     monkeypatch.setitem(sys.modules, "node", None)
-    with pytest.raises(ImportError):
-        cluster.start_nodes(supervisor, Mock(), Mock())
+    assert not cluster.start_nodes(supervisor, Mock(), Mock())
+    assert capsys.readouterr().err.splitlines()[-1].startswith("ModuleNotFoundError")
     supervisor.start_all.assert_not_called()
