@@ -3,6 +3,7 @@
 import base64
 import random
 from collections.abc import Iterable
+from dataclasses import dataclass
 from typing import Annotated, NamedTuple
 
 import pytest
@@ -130,3 +131,24 @@ def test_repeated_named_tuple_keeps_the_settings_of_its_model():
 
     label = send_argument(make_codec(Label), {"sender": Address("Ulm "), "to": Address("Rome"), "data": "YQ=="})
     assert label.sender.city == "Ulm"
+
+
+def test_repeated_dataclass_does_not_get_the_settings_of_another_model():
+    @dataclass
+    class Name:
+        text: str
+
+    plain = create_model("Plain", first=Name, last=Name)
+    lower = create_model("Lower", __config__=ConfigDict(str_to_lower=True), first=Name, last=Name)
+    codec = make_codec(create_model("Form", plain=plain, lower=lower, data=Base64Bytes))
+    names = {"first": {"text": "Ab"}, "last": {"text": "Ab"}}
+    form = send_argument(codec, {"plain": names, "lower": names, "data": b"YQ=="})
+    assert (form.plain.first.text, form.lower.first.text) == ("Ab", "ab")
+
+
+def test_raw_file_is_rejected_despite_either_settings_or_a_repeated_alias():
+    alias = TypeAliasType("File", Base64Bytes)
+    with_settings = create_model("Form", __config__=ConfigDict(extra="forbid"), a=Base64Bytes, b=Base64Bytes)
+    for model in (with_settings, create_model("Form", a=alias, b=alias)):
+        with pytest.raises(BadArgument, match=REMEDY):
+            send_argument(make_codec(model), {"a": FILES[0], "b": FILES[1]})
