@@ -39,6 +39,7 @@ CONFLICTS = {
     "b0f36228": {},
     "7725c426": {},
     "61c6d6ba": {},
+    "a9619990": {},
 }
 """The parameters whose positions differ between the releases. The later release wins, as the upgrade page says."""
 
