@@ -1,5 +1,7 @@
 """Tests for restoring a backup's queue into a new cluster, which starts paused."""
 
+from random import Random
+
 import pytest
 
 from glassraft.jobqueue import ids
@@ -40,6 +42,19 @@ def test_restored_log_starts_far_beyond_old_log() -> None:
     assert choose_log_index_after_restore(1_000, second * 1_000 + 999) == 1_782_579_200_000_000  # 1.7e9 * 2^20
     assert choose_log_index_after_restore(1_782_579_200_000_000, second * 1_000) == 1_782_583_494_967_296  # 2^32 more
     assert choose_log_index_after_restore(5, 0) == 4_294_967_301
+
+
+@pytest.mark.parametrize("seed", range(5))
+def test_log_index_increases_however_often_backups_are_restored(seed: int) -> None:
+    random = Random(seed)
+    now_ms, last_index = START_MS, 1_000
+    backups = [last_index]
+    for _ in range(200):
+        now_ms += random.choice([1_000, MINUTE_MS, 30 * MINUTE_MS, DAY_MS])
+        first_index = choose_log_index_after_restore(random.choice(backups[-3:]), now_ms)
+        assert first_index > last_index
+        backups.append(first_index + random.randrange(1_000))
+        last_index = backups[-1] + random.randrange(1_000)
 
 
 @pytest.mark.parametrize("old", [new_cluster_id("orders"), "c0ffee"], ids=["current version", "release ef30842"])
