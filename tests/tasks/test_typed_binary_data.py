@@ -6,8 +6,9 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Annotated, NamedTuple
 
+import pydantic
 import pytest
-from pydantic import Base64Bytes, Base64Str, Base64UrlBytes, BaseModel, ConfigDict, Field, create_model
+from pydantic import Base64Bytes, Base64Str, Base64UrlBytes, BaseModel, ConfigDict, Field, create_model, model_validator
 from typing_extensions import TypeAliasType
 
 from glassraft import BadArgument
@@ -15,6 +16,11 @@ from glassraft.tasks.pydantic_codec import CallCodec
 
 REMEDY = r"use base64\.b64encode\(data\)\.decode\(\)"
 FILES = [b"\x89PNG\r\n" + random.Random(size).randbytes(size) for size in range(100, 130)]
+
+needs_checked_models = pytest.mark.skipif(
+    tuple(map(int, pydantic.VERSION.split(".")[:2])) < (2, 13),
+    reason="as the manual says, a dictionary for a model is checked only from pydantic 2.13 on",
+)
 
 
 class Upload(BaseModel):
@@ -51,8 +57,13 @@ def send_result(codec, value):
         (list[Base64UrlBytes] | None, lambda data: [data], lambda value: value[0]),
         (Iterable[Base64Bytes], lambda data: iter([data]), lambda value: value[0]),
         (dict[str, Base64Bytes], lambda data: {"a": data}, lambda value: value["a"]),
-        (Upload, lambda data: {"data": data}, lambda value: value.data),
-        (tuple[Upload, Upload], lambda data: [{"data": data}] * 2, lambda value: value[1].data),
+        pytest.param(Upload, lambda data: {"data": data}, lambda value: value.data, marks=needs_checked_models),
+        pytest.param(
+            tuple[Upload, Upload],
+            lambda data: [{"data": data}] * 2,
+            lambda value: value[1].data,
+            marks=needs_checked_models,
+        ),
     ],
 )
 def test_raw_file_in_a_container_is_rejected_and_arrives_once_encoded(send, annotation, pack, unpack):
@@ -146,9 +157,27 @@ def test_repeated_dataclass_does_not_get_the_settings_of_another_model():
     assert (form.plain.first.text, form.lower.first.text) == ("Ab", "ab")
 
 
+@needs_checked_models
 def test_raw_file_is_rejected_despite_either_settings_or_a_repeated_alias():
     alias = TypeAliasType("File", Base64Bytes)
     with_settings = create_model("Form", __config__=ConfigDict(extra="forbid"), a=Base64Bytes, b=Base64Bytes)
     for model in (with_settings, create_model("Form", a=alias, b=alias)):
         with pytest.raises(BadArgument, match=REMEDY):
             send_argument(make_codec(model), {"a": FILES[0], "b": FILES[1]})
+
+
+@pytest.mark.parametrize("name", ["file_data", "fileData"])
+def test_json_for_a_model_with_base64_may_use_a_field_name_or_its_alias(name):
+    model = create_model("Form", file_data=(Base64Bytes, Field(alias="fileData")))
+    assert send_argument(make_codec(model), {name: "YQ=="}).file_data == b"a"
+
+
+def test_after_validator_can_read_the_config_next_to_a_base64_field():
+    class CheckedUpload(Upload):
+        @model_validator(mode="after")
+        def check_size(self, info):
+            assert self.data or not info.config.get("strict")
+            return self
+
+    for value in (CheckedUpload(data=""), {"data": ""}, {"data": b""}):
+        assert send_argument(make_codec(CheckedUpload), value).data == b""
