@@ -1,6 +1,7 @@
 """Tests of snapshot files: creating one while the queue is being written, verifying it and installing it."""
 
 import hashlib
+import os
 import shutil
 import sqlite3
 import threading
@@ -80,6 +81,17 @@ def test_verified_snapshot_opens_as_queue_of_another_node(new_node: NodeDirector
         assert not target.exists()
     finally:
         queue.close()
+
+
+def test_directory_is_synced_after_the_snapshot_and_its_checksums_are_renamed(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    for name in ("received.db", "received.db-checksums"):
+        (tmp_path / name).touch()
+    synced: list[list[str]] = []
+    monkeypatch.setattr(snapshot_file, "sync_directory", lambda directory: synced.append(sorted(os.listdir(directory))))
+    snapshot_file.rename_durably(tmp_path / "received.db", tmp_path / "installed.db")
+    assert synced[-1:] == [["installed.db", "installed.db-checksums"]]
 
 
 @pytest.mark.parametrize("at", [0.0, 0.5, 0.999])
