@@ -1,7 +1,10 @@
-"""Commands that wait for jobs use the user's whole patience, and report what they had submitted before an outage."""
+"""Commands that wait for jobs use the user's whole patience, and report what they had submitted if the wait ends."""
 
+import subprocess
+import sys
 from pathlib import Path
 from random import Random
+from unittest.mock import Mock
 
 import pytest
 
@@ -11,6 +14,8 @@ from glassraft.client.client import JobQueue
 from glassraft.embedded.transport import EmbeddedTransport
 from glassraft.errors import NoQuorum
 from glassraft.rpc.leader_search import LeaderSearch
+from tests.support.broken_outputs import open_broken_output
+from tests.support.scripts import ROOT
 
 
 class OutageTransport:
@@ -66,6 +71,38 @@ def test_submission_is_reported_if_the_wait_fails(transport, capsys, command, fl
     errors = capsys.readouterr().err
     assert "may still run" in errors
     assert all(job["id"] in errors for job in transport.queue.list()["jobs"])
+
+
+def test_ctrl_c_counts_each_job_of_a_file_once(transport, capsys, monkeypatch):
+    Path("jobs.jsonl").write_text('{"task": "step", "key": "a"}\n{"task": "step"}\n{"task": "step", "key": "a"}\n')
+    monkeypatch.setattr(JobQueue, "wait", Mock(side_effect=KeyboardInterrupt))
+    assert main(SUBMISSIONS[1].split()) == 130
+    last, first = (job["id"] for job in transport.queue.list()["jobs"])
+    assert f"2 jobs ({first} to {last}) were submitted and may still run" in capsys.readouterr().err
+
+
+INTERRUPTED_WAIT = """
+import sys
+from unittest.mock import Mock
+from glassraft import JobQueue, task
+from glassraft.cli import main, options
+
+task(name="step")(lambda: None)  # An unknown task would cause a warning before the wait.
+JobQueue.cluster_id = Mock(return_value="one")
+JobQueue.wait = JobQueue.finishing = Mock(side_effect=KeyboardInterrupt)
+options.open_queue = lambda _: JobQueue.embedded()
+sys.exit(main())
+"""
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("command", ["wait c16j00", SUBMISSIONS[1]])
+def test_ctrl_c_exits_with_status_130_if_stderr_is_a_closed_pipe(transport, command, monkeypatch):
+    monkeypatch.setenv("PYTHONPATH", str(ROOT))
+    monkeypatch.delenv("PYTHONUNBUFFERED", raising=False)
+    with open_broken_output("closed") as descriptor:
+        process = subprocess.run([sys.executable, "-c", INTERRUPTED_WAIT, *command.split()], stderr=descriptor)
+    assert process.returncode == 130
 
 
 @pytest.mark.parametrize(
