@@ -92,11 +92,11 @@ def _check_copy_is_best(id: int, position: LogPosition, states: States, voters: 
     for node, state in sorted(states.items(), key=lambda item: parse_copy_position(item[1]), reverse=True):
         theirs = parse_copy_position(state)
         if theirs > position or (theirs == position and node in intact):
-            option = "--recover IDS" if node in intact else "--accept-damage"
+            option = ("--recover", "IDS") if node in intact else ("--accept-damage",)
             raise ConfigError(
                 f"n{node} has a better copy, which ends at entry {theirs.index} of term {theirs.term}: start n{id} "
                 f"without --accept-damage. If no leader is elected, stop n{node} and run "
-                + format_command("node --id", node, option)
+                + format_command("node --id", node, *option)
             )
 
 
