@@ -6,11 +6,19 @@ from typing import Any
 
 from glassraft import JobQueue
 from glassraft.tasks import default_queue
+from tests.support.scripts import ROOT
 
 
 def find_examples(page: Path, language: str = "python") -> list[str]:
     """Return the contents of a page's fenced code blocks in one language."""
     return re.findall(rf"^```{language}\n(.*?)^```", page.read_text(encoding="utf-8"), re.DOTALL | re.MULTILINE)
+
+
+def read_section(page: str, heading: str) -> str:
+    """Return the text below a heading of a how-to page, up to the next heading, as one line."""
+    text = (ROOT / "docs" / "how-to" / page).read_text(encoding="utf-8")
+    [section] = re.findall(rf"^#+ {re.escape(heading)}\n(.*?)(?=^##|\Z)", text, re.DOTALL | re.MULTILINE)
+    return " ".join(section.split())
 
 
 def run_examples(page: Path, directory: Path) -> dict[str, Any]:
