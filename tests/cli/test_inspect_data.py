@@ -6,6 +6,7 @@ import sqlite3
 import subprocess
 import sys
 import tempfile
+from collections import Counter
 from collections.abc import Callable
 from contextlib import closing
 from pathlib import Path
@@ -129,6 +130,13 @@ def test_released_files_are_shown_and_exported_without_migration(call: Call, tmp
     result, jobs = export(call, tmp_path / release / "data", "--id", 1)
     assert result.status == 0
     assert len(jobs) == sum(node["jobs"].values()) > 0
+
+
+def test_export_warns_of_the_jobs_that_would_run_again(call: Call, tmp_path: Path) -> None:
+    result, jobs = export(call, extract("a9619990.tar.xz", tmp_path) / "data", "--id", 1)
+    counts = Counter(job["state"] for job in jobs)
+    assert min(counts[state] for state in ("succeeded", "cancelled", "dead")) > 0
+    assert f"would also run the {counts['succeeded'] + counts['cancelled']} succeeded or cancelled jobs" in result.err
 
 
 def test_export_includes_jobs_that_are_only_in_the_log(call: Call, tmp_path: Path) -> None:
