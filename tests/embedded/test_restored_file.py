@@ -125,6 +125,19 @@ def test_accepted_loss_of_the_wal_repeats_nothing(program: Program) -> None:
     program.assert_ids_and_tokens_increased()
 
 
+def test_copy_that_was_opened_first_replaces_a_damaged_file(program: Program, monkeypatch: pytest.MonkeyPatch) -> None:
+    copy = program.copy_directory("copy") / "queue.db"
+    program.run_until_killed()
+    program.delete("-wal", "-shm")
+    with pytest.raises(DamagedQueue):
+        program.run()
+    set_system_clock(monkeypatch, time.time() + 60)
+    JobQueue.embedded(copy).close()
+    shutil.copyfile(copy, program.file)
+    program.run()
+    program.assert_ids_and_tokens_increased()
+
+
 def test_new_file_has_other_ids_and_higher_tokens(program: Program) -> None:
     program.delete("", "-checksums")
     program.run()
