@@ -85,7 +85,7 @@ def test_jobs_enqueued_from_post_save_see_the_committed_rows(address: str, queue
 
 @pytest.mark.thorough
 def test_cases_pass_in_the_project(tmp_path: Path) -> None:
-    modules = ["backend_cases", "dashboard_cases", "deferred_cases", "submission_path_cases"]
+    modules = ["backend_cases", "dashboard_cases", "deferred_cases", "recovery_cases", "submission_path_cases"]
     process = run([*MANAGE, "test", "--verbosity", "2", *modules], tmp_path, project_environment())
     assert process.returncode == 0, process.stderr
     assert [module for module in modules if f"({module}." not in process.stderr] == []

@@ -18,14 +18,14 @@ PAGE = ROOT / "docs" / "how-to" / "idempotency.md"
 
 
 class Bank:
-    """The page's tasks and their database, which starts with an empty account."""
+    """The page's tasks and their database, which starts without accounts."""
 
     def __init__(self, directory):
         self.names = run_examples(PAGE, directory)
         self.deposit = self.names["deposit"]
         self.clock = ManualClock()
         self._file = directory / "bank.db"
-        self.execute("UPDATE accounts SET cents = 0")
+        self.execute("DELETE FROM accounts")
         self.execute("DELETE FROM totals")
 
     def execute(self, statement):

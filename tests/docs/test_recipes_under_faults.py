@@ -1,7 +1,7 @@
 """Tests that follow the manual's recipes through the faults that they are for, and count the effects.
 
 Most of these recipes are prose. A test takes a step only if the page names it, so that removing the step from the page
-gives a wrong count. test_idempotency.py has that page's example, and tests/django/project/deferred_cases.py Django's.
+gives a wrong count. test_idempotency.py has that page's example, and tests/django/project/recovery_cases.py Django's.
 """
 
 import json
@@ -161,12 +161,12 @@ def test_correction_of_a_job_that_waits_for_a_retry_runs_once(queue, clock, effe
 
 
 def test_chain_that_is_submitted_twice_runs_each_step_once(record, effects):
-    keyed_steps = (
-        (1, 2) if "Each step of a chain needs its own key" in read_section("deduplication.md", "Caveats") else (1,)
-    )
-    steps = {step: record.options(key=f"step {step}", unique_for="1d") for step in keyed_steps}
+    recipe = read_section("deduplication.md", "Caveats")
+    first, second = (record.options(key=f"step {step}", unique_for="1d") for step in (1, 2))
+    if "Each step of a chain needs its own key and `unique_for`" not in recipe:
+        second = record
     for _ in range(2):
-        chain(*(steps.get(step, record).spec(step) for step in (1, 2)))
+        chain(first.spec(1), second.spec(2))
         drain()
     assert effects == [1, 2]
 
@@ -174,37 +174,41 @@ def test_chain_that_is_submitted_twice_runs_each_step_once(record, effects):
 # Workflows
 
 
-def test_continued_batch_has_each_job_once(queue, record, effects):
+def test_continued_batches_have_each_job_and_their_last_step_once(queue, record, effects):
     recipe = read_section("workflows.md", "Collect jobs in a batch")
-
-    def fill_batch(failing_number=None):
-        with queue.batch("numbers") as batch:
-            for number in range(1, 5):
-                if number == failing_number:
-                    raise ConnectionError
-                keys = {"key": f"number {number}"} if "its own [key]" in recipe else {}
-                periods = {"unique_for": "1d"} if "`unique_for`" in recipe else {}
-                batch.submit(record.options(**keys, **periods), number)
-
-    with pytest.raises(ConnectionError):
-        fill_batch(failing_number=3)
-    drain()
-    fill_batch()
-    with pytest.raises(Fault) as raised:
-        fill_batch()
-    assert raised.value.name == "batch_closed"
 
     @task
     def total():
-        return sum(current_job().results().values())
+        effects.append(f"total {sum(current_job().results().values())}")
 
-    last_step = total.options(after=[queue.get_batch("numbers")["id"]]).submit()
-    drain()
-    assert (effects, last_step.result(0)) == ([1, 2, 3, 4], 10)
+    def choose_options(batch, number):
+        job_options = {"unique_for": "7d"} if "`unique_for`" in recipe else {}
+        for key in re.findall(r'`f"(.+?)"`', recipe):
+            job_options["key"] = key.format(batch=batch, number=number)
+        return job_options
+
+    def fill_batch(day, is_interrupted=False):
+        with queue.batch(day) as batch:
+            for number in range(1, 5):
+                if is_interrupted and number == 3:
+                    raise ConnectionError
+                batch.submit(record.options(**choose_options(batch, number)), number)
+            total.options(after=[batch], **choose_options(batch, "total")).submit()
+
+    for day in ("Monday", "Tuesday"):
+        with pytest.raises(ConnectionError):
+            fill_batch(day, is_interrupted=True)
+        drain()
+        fill_batch(day)
+        with pytest.raises(Fault) as raised:
+            fill_batch(day)
+        assert raised.value.name == "batch_closed"
+        drain()
+    assert effects == [1, 2, 3, 4, "total 10"] * 2
 
 
 def test_last_step_with_an_error_callback_does_its_work_after_a_retry(queue, record, effects):
-    gives_up = "end with `GiveUp`" in read_section("celery-and-rq.md", "Workflows and signals")
+    gives_up = "raise `GiveUp`" in read_section("celery-and-rq.md", "Workflows and signals")
 
     @task(max_attempts=1)
     def fail_once():
@@ -252,7 +256,7 @@ def test_task_with_a_checkpoint_submits_one_follow_up_job_per_row(clock, record,
             )
             if fails_once and (job.attempt, row) == (2, 7):
                 raise ConnectionError
-            submit(record.options(key=f"row {row}", unique_for="1d") if "`unique_for`" in recipe else record, row)
+            submit(record.options(key=f"{job.id} {row}", unique_for="1d") if "`unique_for`" in recipe else record, row)
 
     import_rows.submit(10)
     drain()

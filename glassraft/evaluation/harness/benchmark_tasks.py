@@ -1,6 +1,6 @@
 """The tasks that the benchmarks' workers run, and a database that records each job's side effect exactly once.
 
-The database follows the recipe in docs/how-to/idempotency.md.
+The database follows the recipe in docs/how-to/idempotency.md for data that has no ID.
 In one transaction, it rejects a fencing token lower than the
 job's last one, skips a job whose ID it already has, and otherwise records the effect with the ID. To start a worker
 with these tasks, run `python -m glassraft.evaluation.harness.benchmark_tasks worker --cluster config.json`.

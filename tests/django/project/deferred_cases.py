@@ -4,7 +4,6 @@ import asyncio
 import logging
 from contextlib import contextmanager, nullcontext, redirect_stderr, suppress
 from io import StringIO
-from pathlib import Path
 from unittest import mock
 
 import django
@@ -17,7 +16,6 @@ from django.test import TestCase, TransactionTestCase, override_settings
 from shop import tasks
 from shop.models import Order
 
-import glassraft
 from glassraft import BadArgument, Fault, JobQueue, NoQuorum, OutcomeUnknown
 from glassraft.django import deferred, get_job, submit_on_commit
 from glassraft.django.tasks_api import TaskResultDoesNotExist, signals, task_backends
@@ -173,30 +171,6 @@ class Deferred(WithQueue, TransactionTestCase):
         assert (self.count_jobs(), result.id) == (1, holder.id)
         with pytest.raises(TaskResultDoesNotExist):
             keyed.get_result(stored_id)
-
-    def test_manuals_recovery_runs_each_task_once_per_row_despite_a_backlog(self):
-        """The periodic job cannot tell a lost job from one that is waiting, or that finishes after its query."""
-        page = (Path(glassraft.__file__).parents[1] / "docs/how-to/django.md").read_text("utf-8")
-        recipe = " ".join(page.partition("To recover from a loss")[2].partition("\n\n")[0].split())
-
-        def enqueue_jobs(row):
-            for task, args in ((tasks.add, (row, 0)), (tasks.echo_async, (row,))):
-                options = {"unique_for": "1d"} if "`unique_for`" in recipe else {}
-                if "`key`" in recipe:
-                    options["key"] = f"{task.name} {row}" if "names the task and the row" in recipe else str(row)
-                task.using(**options).enqueue(*args)
-
-        with transaction.atomic():
-            enqueue_jobs(1)
-        outage = mock.patch.object(JobQueue, "submit", side_effect=NoQuorum("no leader"))
-        with outage, self.assertLogs("django.db", "ERROR"), transaction.atomic():
-            enqueue_jobs(2)
-        results = []
-        for _ in range(2):
-            for row in (1, 2):
-                enqueue_jobs(row)
-            results += [job.result() for job in drain()]
-        assert sorted(results, key=str) == [1, 2, [1], [2]]
 
     def test_outage_is_awaited_once_per_commit_and_logged_for_each_job(self):
         later_callback = mock.Mock()
