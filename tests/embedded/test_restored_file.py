@@ -10,7 +10,8 @@ import pytest
 
 from glassraft import DamagedQueue, JobQueue, StorageError
 from glassraft.storage import queue_file
-from glassraft.storage.page_checksums import PageChecksums
+from glassraft.storage.checksum_file import ChecksumFile
+from glassraft.storage.page_checksums import PageChecksums, record_damage
 from glassraft.storage.queue_store import QueueStore
 from glassraft.storage.transaction_count import TransactionCountWriter
 
@@ -136,6 +137,21 @@ def test_copy_that_was_opened_first_replaces_a_damaged_file(program: Program, mo
     shutil.copyfile(copy, program.file)
     program.run()
     program.assert_ids_and_tokens_increased()
+
+
+def test_damaged_file_with_a_long_wal_is_not_mistaken_for_a_copy(
+    program: Program, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """A reader that blocks checkpoints lets the write-ahead log grow beyond its usual limit."""
+    monkeypatch.setattr("glassraft.embedded.queue_file.CHECKPOINT_PAGES", 1)
+    program.run_until_killed()
+    checksums = ChecksumFile.load(program.file)
+    assert checksums is not None
+    record_damage(checksums, "a row has changed")
+    with closing(sqlite3.connect(program.file)) as connection:
+        connection.execute("VACUUM")
+    with pytest.raises(DamagedQueue, match="a row has changed"):
+        program.run()
 
 
 def test_new_file_has_other_ids_and_higher_tokens(program: Program) -> None:
