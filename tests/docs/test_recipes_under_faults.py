@@ -181,10 +181,10 @@ def test_continued_batches_have_each_job_and_their_last_step_once(queue, record,
     def total():
         effects.append(f"total {sum(current_job().results().values())}")
 
-    def choose_options(batch, number):
+    def choose_options(batch, position):
         job_options = {"unique_for": "7d"} if "`unique_for`" in recipe else {}
         for key in re.findall(r'`f"(.+?)"`', recipe):
-            job_options["key"] = key.format(batch=batch, number=number)
+            job_options["key"] = key.format(batch=batch, position=position)
         return job_options
 
     def fill_batch(day, is_interrupted=False):
@@ -193,7 +193,7 @@ def test_continued_batches_have_each_job_and_their_last_step_once(queue, record,
                 if is_interrupted and number == 3:
                     raise ConnectionError
                 batch.submit(record.options(**choose_options(batch, number)), number)
-            total.options(after=[batch], **choose_options(batch, "total")).submit()
+            total.options(after=[batch], **choose_options(batch, 5)).submit()
 
     for day in ("Monday", "Tuesday"):
         with pytest.raises(ConnectionError):
