@@ -3,6 +3,9 @@
 The script installs that Python from conda-forge with micromamba, and runs `python -m tests` in a temporary copy of the
 checkout. If root starts it, the tests run as `nobody`, because root bypasses file permissions. The script fails if any
 of that is impossible.
+
+The tests run in a single process, as they do under plain `pytest`. With several processes, a test that leaves state
+behind would make another one fail only now and then.
 """
 
 import os
@@ -26,7 +29,7 @@ def main() -> int:
             checkout = copy_checkout(home / "glassraft")
             runner.prepare_system_packages()
             runner.print_status(f"running the default tests on Python {VERSION}")
-            return run_as_ordinary_user([str(python), "-m", "tests"], checkout, home)
+            return run_as_ordinary_user([str(python), "-m", "tests", "-n", "0"], checkout, home)
         except (runner.SetupError, OSError, subprocess.CalledProcessError) as error:
             print(f"tests: {error}", file=sys.stderr)
             return runner.EXIT_SETUP_FAILED
