@@ -40,6 +40,7 @@ CONFLICTS = {
     "7725c426": {},
     "61c6d6ba": {},
     "a9619990": {},
+    "5a979a7d": {},
 }
 """The parameters whose positions differ between the releases. The later release wins, as the upgrade page says."""
 
