@@ -101,6 +101,13 @@ def test_planted_mistake_is_typed_graded_and_replayed(page):
     expect(page.locator("#surface")).to_be_focused()
 
 
+def test_unused_import_and_undefined_annotation_do_not_fail_a_correct_file(page):
+    assert "request: RequestVote)" in REFERENCE
+    write(page, "from turtle import position\n" + REFERENCE.replace("request: RequestVote)", "request: Undefined)"))
+    start_grading(page, "elections")
+    expect(page.locator("#lab-summary")).to_contain_text("passed")
+
+
 def test_endless_loop_is_stopped_by_the_button_and_the_next_run_works(page):
     write(page, LOOPS_INSIDE_C)
     start_grading(page)
