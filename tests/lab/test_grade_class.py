@@ -1,8 +1,11 @@
 """The `class` command grades every submission whatever the others do, and its result files are safe to open."""
 
 import os
+import platform
 import re
 import shlex
+import shutil
+import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
@@ -177,6 +180,55 @@ def test_choice_between_two_solutions_is_left_to_the_lecturer(tmp_path, monkeypa
     assert (row["id"], row["failed_checks"]) == ("7", "file/load")
 
 
+@pytest.fixture
+def grade_class(tmp_path, monkeypatch, capsys):
+    """Return a function that grades the given files without seeds, and returns all that the command printed."""
+    monkeypatch.chdir(tmp_path)
+
+    def grade(files, options):
+        write_files(Path("class"), files)
+        assert cli.main(["class", "class", "--seeds", "0", "--gradebook", "marks.csv", *options.split()]) == 0
+        return "".join(capsys.readouterr())
+
+    return grade
+
+
+@pytest.mark.parametrize(
+    ("draft", "resubmission", "ignored"),
+    [
+        ("a_7_1_my_raft.py", "a_7_2_my_raft-1.py", "my_raft-1.py"),
+        ("a_7_assignsubmission_file/my_raft.py", "a_7_assignsubmission_file/my_raft (1).py", "my_raft (1).py"),
+        ("a_7/my_raft.py", "a_7/lab/my_raft.py", "lab/my_raft.py"),
+    ],
+)
+@pytest.mark.sampled(3)
+def test_ignored_solution_is_named(grade_class, draft, resubmission, ignored):
+    others = dict.fromkeys(["b_8_text.html", "c_9_text.html"], "")
+    output = grade_class({draft: "class Raft: pass", resubmission: REFERENCE, **others}, "--stage elections")
+    assert f"a_7 has several solutions. Grading my_raft.py, and ignoring {ignored}.\n" in output
+
+
+@pytest.mark.thorough
+def test_advice_about_omitted_stages_restores_the_partial_credit(grade_class):
+    def read_points():
+        (row,) = parse_csv(Path("marks.csv").read_bytes())
+        return float(row["replication"]), float(row["max_mark"])
+
+    files = {"a.py": REFERENCE.replace("self.reset_election_timer()  # Only", "# Only")}
+    assert "omitted" not in grade_class(files, "--seeds 1 --stage elections --stage replication")
+    points, _ = read_points()
+    [flags] = re.findall(r"omitted stage .* add (.*)", grade_class(files, "--seeds 1 --stage replication"))
+    assert read_points() < (points, 20)
+    assert "omitted" not in grade_class(files, f"--seeds 1 --stage replication {flags}")
+    assert read_points() == (points, 20)
+
+
+def test_python_is_named_only_if_it_cannot_load_a_file(grade_class):
+    assert "could not load" not in grade_class({"empty.py": ""}, "--stage elections")
+    output = grade_class({"newer.py": f"from typing import Newer\nNewer\n{REFERENCE}"}, "--stage elections")
+    assert f"Python {platform.python_version()} could not load 1 file." in output
+
+
 @pytest.mark.parametrize(
     ("solution", "other", "name", "import_id"),
     [
@@ -281,3 +333,12 @@ def test_commands_on_the_lecturers_page_parse():
     assert commands
     for command in commands:
         cli.build_parser().parse_args(shlex.split(command))
+
+
+@pytest.mark.skipif(shutil.which("git") is None, reason="Git is missing")
+def test_git_ignores_submissions_marks_and_seeds(tmp_path):
+    names = ["submissions/a.py", "lab-results.csv", "lab-results.xml", "marks.csv"]
+    shutil.copy(ROOT / ".gitignore", tmp_path)
+    subprocess.run(["git", "init", "--quiet"], cwd=tmp_path, check=True)
+    ignored = subprocess.run(["git", "check-ignore", *names], cwd=tmp_path, capture_output=True, text=True).stdout
+    assert ignored.splitlines() == names
