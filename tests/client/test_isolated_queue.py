@@ -1,6 +1,7 @@
 """Tests of `isolated_queue` and `drain_async`, with which applications test themselves."""
 
 import asyncio
+import re
 import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor
@@ -28,6 +29,7 @@ from glassraft.client import addresses, stalled_waits
 from glassraft.tasks import hooks
 from glassraft.tasks.default_queue import configured_queue, default_queue, use_worker_client_as_fallback
 from glassraft.testing import ManualClock, assert_submitted, drain, drain_async, isolated_queue
+from tests.support.examples import find_examples
 from tests.support.scripts import ROOT
 from tests.support.workers import running_workers
 
@@ -264,6 +266,45 @@ def test_application_factory_cannot_replace_the_tests_queue(closed_address):
         assert_submitted(twice, 4)
         assert [job.result() for job in drain()] == [8]
         assert count_jobs(queue) == 1
+
+
+def test_configuration_that_the_error_and_the_tutorial_advise_uses_the_tests_queue(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    with pytest.raises(NoQueue) as raised:
+        default_queue()
+    _, script = find_examples(ROOT / "docs" / "tutorials" / "first-task.md")
+    for advice in (str(raised.value), script):
+        with isolated_queue() as queue:
+            exec(re.search(r"configure\(.*?\)\)", advice)[0], {"JobQueue": JobQueue, "configure": configure})
+            default_queue().submit("t")
+            assert count_jobs(queue) == 1
+
+
+def drain_in_new_loop(*queue):
+    return asyncio.run(drain_async(*queue))
+
+
+@pytest.mark.filterwarnings("error::RuntimeWarning")
+def test_drain_of_a_real_cluster_warns_only_if_it_is_the_default_queue(make_cluster):
+    answer = task(name="answer")(lambda: 42)
+    with JobQueue(make_cluster(1).config.path) as queue, using(queue):
+        for run_jobs in (drain, drain_in_new_loop):
+            answer.submit()
+            with pytest.warns(RuntimeWarning, match="draining a real cluster"):
+                assert [job.result() for job in run_jobs()] == [42]
+            answer.submit()
+            assert [job.result() for job in run_jobs(queue)] == [42]
+
+
+@pytest.mark.filterwarnings("error::RuntimeWarning")
+@pytest.mark.parametrize("run_jobs", [drain, drain_in_new_loop])
+def test_drain_of_a_test_queue_does_not_warn_even_through_a_client_or_a_mock(closed_address, run_jobs):
+    answer = task(name="answer")(lambda: 42)
+    with isolated_queue() as queue:
+        for default in (queue, JobQueue(), Mock(wraps=queue)):
+            configure(default)
+            queue.submit(answer)
+            assert [job.result() for job in run_jobs()] == [42]
 
 
 def test_client_with_an_address_is_not_redirected(closed_address):

@@ -4,11 +4,12 @@ import asyncio
 import json
 import threading
 from collections.abc import Iterator
+from contextlib import suppress
 from pathlib import Path
 
 import pytest
 
-from glassraft import Worker, configure
+from glassraft import JobQueue, Worker, configure, task, using
 from glassraft.config import load
 from glassraft.testing import ManualClock, isolated_queue
 from tests.support.examples import find_examples, run_examples
@@ -63,6 +64,28 @@ def test_example_test_passes(tmp_path: Path) -> None:
     with isolated_queue(clock) as queue:
         examples["test_reminder_is_sent_after_an_hour"](job_queue=queue, job_clock=clock)
         asyncio.run(examples["test_reminder_in_event_loop"](job_queue=queue))
+
+
+def test_example_tests_take_no_job_from_a_queue_that_the_application_configures(tmp_path: Path) -> None:
+    examples = run_examples(HOW_TO / "testing.md", tmp_path)
+    clock = ManualClock()
+    with isolated_queue(clock) as queue, JobQueue.embedded() as production, using(production):
+        other_job = production.submit(examples["remind"], "grace@example.org")
+        with suppress(AssertionError, ValueError):  # The example fails, because its job is not in its queue.
+            examples["test_reminder_is_sent_after_an_hour"](job_queue=queue, job_clock=clock)
+        with suppress(AssertionError, ValueError):
+            asyncio.run(examples["test_reminder_in_event_loop"](job_queue=queue))
+        assert other_job.refresh()["state"] == "ready"
+
+
+def test_eager_example_runs_child_jobs_in_its_own_queue() -> None:
+    sent = []
+    send = task(name="send")(lambda address: sent.append(address))
+    remind = task(name="remind")(lambda address: send.submit(address))
+    [example] = [each for each in find_examples(HOW_TO / "testing.md") if "JobQueue.inline" in each]
+    with JobQueue.embedded() as production, using(production):
+        exec(example, {"remind": remind})
+        assert (sent, production.list()["jobs"]) == (["ada@example.org"], [])
 
 
 @pytest.mark.parametrize("page", ["authentication.md", "high-availability.md"])

@@ -78,7 +78,7 @@ async def identify_loop():
 def test_loop(job_queue):
     with TestClient(app) as client:
         identify_loop.submit()
-        [job] = drain_in_application(client)
+        [job] = drain_in_application(client, job_queue)
         assert job.result() == id(client.portal.call(asyncio.get_running_loop))
 """,
 }
