@@ -1,6 +1,7 @@
 """The dashboard in headless Chromium. `open_page` fails a test on any console error or request to another host."""
 
 import re
+import threading
 from collections.abc import Iterator
 from contextlib import closing, contextmanager
 from pathlib import Path
@@ -199,6 +200,33 @@ def test_page_stays_and_warns_while_a_proxy_answers_in_place_of_the_dashboard(pa
     expect(page.get_by_role("heading", name="No queues yet")).to_be_visible()
     page.unroute("**/queues")
     expect(page.get_by_role("alert")).to_have_count(0)
+
+
+def test_double_click_acts_once_while_the_response_is_slow(
+    page: "Page", queue: JobQueue, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    queue.schedules.set("hourly", "report", every="1h", overlap="allow")
+    page.goto("/schedules")
+    page.get_by_role("link", name="hourly").click()
+    page.get_by_role("button", name="Run now").hover()
+    may_respond = threading.Event()
+    run_now = type(queue.schedules).run
+
+    def run_slowly(*arguments: Any) -> Any:
+        job = run_now(*arguments)
+        may_respond.wait()
+        return job
+
+    monkeypatch.setattr(type(queue.schedules), "run", run_slowly)
+    try:
+        for click_count in (1, 2):
+            page.mouse.down(click_count=click_count)
+            page.mouse.up(click_count=click_count)
+            eventually(lambda: page.wait_for_timeout(100) or queue.list()["jobs"])  # Playwright must run to send it.
+    finally:
+        may_respond.set()
+    expect(page.get_by_role("status")).to_contain_text("was submitted")
+    assert len(queue.list()["jobs"]) == 1
 
 
 def test_queue_can_be_paused_by_keyboard_and_the_theme_is_remembered(page: "Page", queue: JobQueue) -> None:
