@@ -66,6 +66,18 @@ def test_attempt_that_is_lost_after_its_commit_causes_one_deposit_and_one_follow
     assert bank.read_balance_and_total() == (500, 500)
 
 
+@pytest.mark.parametrize("write", ["INSERT ON deposits", "INSERT ON accounts", "UPDATE ON accounts"])
+def test_attempt_that_is_interrupted_before_any_write_causes_one_deposit(bank, write):
+    bank.execute(f"CREATE TRIGGER interrupt BEFORE {write} BEGIN SELECT raise(ABORT, 'interrupted'); END")
+    with bank.open_queue():
+        bank.deposit.submit("p1", "ada", 500)
+        with pytest.raises(sqlite3.IntegrityError, match="interrupted"):
+            drain(raise_errors=True)
+        bank.execute("DROP TRIGGER interrupt")
+        assert bank.run_retries() == ["deposit", "report_total"]
+    assert bank.read_balance_and_total() == (500, 500)
+
+
 @pytest.mark.parametrize("submitter", ["outbox", "parent job"])
 def test_payments_that_are_submitted_again_after_a_restore_are_deposited_once(bank, submitter, tmp_path):
     payments = [f"p{number}" for number in range(5)]

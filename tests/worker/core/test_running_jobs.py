@@ -22,6 +22,17 @@ def test_lease_is_renewed_after_a_second_and_then_after_each_third(lease_ms, tim
     assert measure_renewal_times(worker, 12) == times
 
 
+def test_slow_response_does_not_postpone_the_next_renewal():
+    """The leader may have extended the lease as soon as the request was sent, so the lease may end 15 s after that."""
+    worker = SteppedWorker()
+    worker.start({"lease_ms": 15_000})
+    worker.wait(1.1)
+    assert len(worker.pop(actions.SendRenewals)) == 1
+    worker.wait(4)
+    worker.step(events.Renewed([OK]))
+    assert measure_renewal_times(worker, 7) == [6, 11]
+
+
 def test_cancelled_job_is_signalled_once_and_renewed_every_two_seconds():
     worker = SteppedWorker()
     worker.start(PLAIN)
