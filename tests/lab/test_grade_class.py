@@ -205,7 +205,7 @@ def grade_class(tmp_path, monkeypatch, capsys):
 def test_ignored_solution_is_named(grade_class, draft, resubmission, ignored):
     others = dict.fromkeys(["b_8_text.html", "c_9_text.html"], "")
     output = grade_class({draft: "class Raft: pass", resubmission: REFERENCE, **others}, "--stage elections")
-    assert f"a_7 has several solutions. Grading my_raft.py, and ignoring {ignored}.\n" in output
+    assert f"a_7 has several solutions. Ignoring {ignored} and grading my_raft.py.\n" in output
 
 
 @pytest.mark.thorough
@@ -215,18 +215,18 @@ def test_advice_about_omitted_stages_restores_the_partial_credit(grade_class):
         return float(row["replication"]), float(row["max_mark"])
 
     files = {"a.py": REFERENCE.replace("self.reset_election_timer()  # Only", "# Only")}
-    assert "omitted" not in grade_class(files, "--seeds 1 --stage elections --stage replication")
+    assert "partial credit" not in grade_class(files, "--seeds 1 --stage elections --stage replication")
     points, _ = read_points()
-    [flags] = re.findall(r"omitted stage .* add (.*)", grade_class(files, "--seeds 1 --stage replication"))
+    [flags] = re.findall(r"partial credit.* add (.*)", grade_class(files, "--seeds 1 --stage replication"))
     assert read_points() < (points, 20)
-    assert "omitted" not in grade_class(files, f"--seeds 1 --stage replication {flags}")
+    assert "partial credit" not in grade_class(files, f"--seeds 1 --stage replication {flags}")
     assert read_points() == (points, 20)
 
 
 def test_python_is_named_only_if_it_cannot_load_a_file(grade_class):
     assert "could not load" not in grade_class({"empty.py": ""}, "--stage elections")
     output = grade_class({"newer.py": f"from typing import Newer\nNewer\n{REFERENCE}"}, "--stage elections")
-    assert f"Python {platform.python_version()} could not load 1 file." in output
+    assert f"Python {platform.python_version()}, the grader could not load 1 file." in output
 
 
 @pytest.mark.parametrize(
