@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any
 
-from glassraft.client.addresses import default_cluster_location, resolve_cluster
+from glassraft.client.addresses import ClusterLocation, default_cluster_location, resolve_cluster
 from glassraft.client.transport import Transport
 from glassraft.embedded.clock import Clock
 from glassraft.errors import BadArgument
@@ -40,10 +40,13 @@ class DefaultClusterTransport:
     The cluster is looked up at once, so that a later change of the directory or the environment has no effect. During a
     test, or if no cluster is configured, the lookup waits until the cluster is needed. If it then finds none, a call in
     a job goes to the worker's queue. That queue is not remembered, because a process can have several workers.
+
+    A `location`, such as the one in Django's settings, is looked up instead of the default cluster.
     """
 
-    def __init__(self, timeout_s: float) -> None:
+    def __init__(self, timeout_s: float, location: ClusterLocation | None = None) -> None:
         self.timeout_s = timeout_s
+        self._location = location
         self.leader_client: LeaderClient | None = None
         """None until the lookup succeeds. Until then, the calls of different threads may go to different queues."""
         if _test_transport is None and _is_cluster_configured():
@@ -72,7 +75,7 @@ class DefaultClusterTransport:
 
     def _look_up_cluster(self) -> LeaderClient:
         # No lock is needed: if two threads create a client, the spare one closes its connections when it is freed.
-        cluster = resolve_cluster(None)
+        cluster = resolve_cluster(self._location)
         self.leader_client = LeaderClient(cluster.addresses, timeout_s=self.timeout_s, access=cluster.access)
         return self.leader_client
 
