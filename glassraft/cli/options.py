@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final, NoReturn
 
 from glassraft.cli import exit_codes
+from glassraft.cli.format.output import print_notice
 from glassraft.client.addresses import (
     CLUSTER_ENV_VAR,
     default_cluster_location,
@@ -118,7 +119,7 @@ class OneLineErrorParser(argparse.ArgumentParser):
 
     def error(self, message: str) -> NoReturn:
         """Print a one-line error and exit with the status for a rejected request."""
-        print(f"{self.prog}: {shorten_message(message)}; see {self.prog} --help", file=sys.stderr)
+        print_notice(f"{self.prog}: {shorten_message(message)}; see {self.prog} --help")
         sys.exit(exit_codes.REQUEST_REJECTED)
 
 

@@ -63,3 +63,8 @@ def test_wait_that_times_out_does_not_exit_with_0(run, queue, command, job_count
 def test_rejected_file_does_not_exit_with_0(run):
     Path("jobs.jsonl").write_text("{")
     assert run("submit --from jobs.jsonl") == (2, 0)
+
+
+def test_misspelt_option_does_not_exit_with_0(run):
+    with pytest.raises(SystemExit, match="2"):
+        run("submit step --misspelt")
