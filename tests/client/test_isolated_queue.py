@@ -307,6 +307,13 @@ def test_drain_of_a_test_queue_does_not_warn_even_through_a_client_or_a_mock(clo
             assert [job.result() for job in run_jobs()] == [42]
 
 
+def test_default_queue_that_wraps_only_the_methods_of_a_client_is_drained():
+    with isolated_queue() as queue:
+        queue.submit(task(name="answer")(lambda: 42))
+        configure(Mock(wraps=queue, spec=[name for name in dir(JobQueue) if callable(getattr(JobQueue, name))]))
+        assert [job.result() for job in drain()] == [42]
+
+
 def test_client_with_an_address_is_not_redirected(closed_address):
     with isolated_queue(), JobQueue(closed_address, timeout_s=0.05) as client, pytest.raises(NoCluster):
         client.submit("t")
