@@ -78,15 +78,21 @@ def test_elsewhere_no_focus_is_forced_and_the_course_keeps_its_geometry(make_sur
     course.root.deiconify.assert_called_once()
 
 
-@pytest.mark.parametrize(("is_full_screen", "height"), [(True, 768), (False, 1080)])
-def test_lesson_after_one_that_fills_a_screen_gets_the_size_of_the_course(make_surface, is_full_screen, height):
+@pytest.mark.parametrize(
+    ("is_full_screen", "size_px", "wanted"),
+    [(True, (1920, 768), "1360x860"), (False, (1920, 1080), "1360x860"), (False, (1150, 1080), "1150x860")],
+    ids=["full screen", "size of the screen", "tall and narrow"],
+)
+def test_lesson_after_one_as_tall_as_a_screen_gets_the_height_of_the_course_and_is_no_wider(
+    make_surface, is_full_screen, size_px, wanted
+):
     course, first, second = (make_surface("linux") for _ in range(3))
     course.size_px = (1360, 860)
     first.take_place_of(course)
     first.root.attributes.return_value = is_full_screen
-    first.size_px = (1920, height)
+    first.size_px = size_px
     second.take_place_of(course)
-    assert list_geometry_changes(second) == [GEOMETRY, "1360x860"]
+    assert list_geometry_changes(second) == [GEOMETRY, wanted]
 
 
 @pytest.mark.parametrize(
