@@ -12,6 +12,7 @@ import shutil
 import subprocess
 import sys
 import tempfile
+import time
 from collections.abc import Iterator
 from contextlib import closing, contextmanager
 from pathlib import Path
@@ -100,6 +101,9 @@ def wine_prefix(directory: Path, python_directory: Path) -> Iterator[None]:
         WINEDEBUG="-all",
         # Wine would offer to download the first two. Its own C runtime lacks a function that NumPy needs.
         WINEDLLOVERRIDES="mscoree,mshtml=;ucrtbase=n,b",
+        # Wine 8's server reads a freed socket if one thread closes it while another shuts it down, and can then crash.
+        # A large cache keeps glibc from overwriting that memory.
+        GLIBC_TUNABLES="glibc.malloc.tcache_count=65535",
         USER=USER_NAME,
         LC_ALL="C.UTF-8",
         WINEPATH=rf"{home};{home}\Library\bin",
@@ -114,6 +118,15 @@ def wine_prefix(directory: Path, python_directory: Path) -> Iterator[None]:
         subprocess.run(["wineserver", "--wait"], check=False)
 
 
+def wait_for_window() -> None:
+    """Wait until the window is visible. xdotool's own `--sync` fails if any window is destroyed during the search."""
+    command = ["xdotool", "search", "--onlyvisible", "--name", "Glassraft"]
+    deadline = time.monotonic() + TIMEOUT_S
+    while (result := subprocess.run(command, capture_output=True, text=True, timeout=TIMEOUT_S)).returncode:
+        assert time.monotonic() < deadline, f"the window did not open {result.stderr}"
+        time.sleep(0.2)
+
+
 def run_cluster(python: Path, checkout: Path, directory: Path, ports: list[int]) -> None:
     """Check that cluster.py opens its window, prints and stops. A pipe would hide faults that only a console has."""
     config = write_config(directory, ports, heartbeat_ms=300, election_timeout_ms=(1_500, 3_000))
@@ -123,8 +136,7 @@ def run_cluster(python: Path, checkout: Path, directory: Path, ports: list[int])
     with run_on_terminal(*arguments, directory=checkout, python=["wine", python]) as console:
         console.read_until("leader")
         print("a leader was elected", flush=True)
-        find_window = ["xdotool", "search", "--sync", "--onlyvisible", "--name", "Glassraft"]
-        subprocess.run(find_window, stdout=subprocess.DEVNULL, timeout=TIMEOUT_S, check=True)
+        wait_for_window()
         print("the window is open", flush=True)
         with JobQueue(config.path, timeout_s=TIMEOUT_S) as queue:
             queue.submit("greet", max_attempts=1).result(TIMEOUT_S)
