@@ -353,6 +353,23 @@ def test_ctrl_c_interrupts_window(display: str, monkeypatch: pytest.MonkeyPatch,
         signal.signal(signal.SIGINT, before)
 
 
+def test_ctrl_c_interrupts_window_while_tkinter_deletes_a_timer(display, monkeypatch, fake_controls):
+    """tkinter has then deleted the timer's Tcl command, but still lists it."""
+    monkeypatch.setenv("DISPLAY", display)
+    monkeypatch.setattr(tkinter, "_default_root", None)  # The failed `destroy` does not reset it for later tests.
+    window = MainWindow("Glassraft", MEMBERS, fake_controls, FakeClusterSource())
+    root = window.surface.root
+
+    def delete_and_interrupt(name):
+        del root.deletecommand
+        root.tk.deletecommand(name)
+        raise KeyboardInterrupt
+
+    window.surface.call_later(0.3, lambda: setattr(root, "deletecommand", delete_and_interrupt))
+    with pytest.raises(KeyboardInterrupt):
+        window.run()
+
+
 @on_tk
 def test_closed_window_releases_tk_images_and_fonts(open_window: OpenWindow) -> None:
     """Regression: each Tk image that another thread garbage-collected blocked it for a second, so leases expired."""
