@@ -69,9 +69,12 @@ def install_python(directory: Path) -> None:
     pins = [line for line in (ROOT / CONSTRAINTS).read_text(encoding="utf-8").splitlines() if ";" not in line]
     constraints = directory / "constraints.txt"
     constraints.write_text("\n".join(pins), encoding="utf-8")
+    site_packages = directory / "Lib" / "site-packages"
     options = ["--quiet", "--platform", "win_amd64", "--python-version", "3.11", "--only-binary", ":all:"]
-    options += ["--no-compile", "--constraint", constraints, "--target", directory / "Lib" / "site-packages"]
+    options += ["--no-compile", "--constraint", constraints, "--target", site_packages]
     subprocess.run([sys.executable, "-m", "pip", "install", *options, *PACKAGES], check=True)
+    shutil.copy(ROOT / ".ci" / "wine_sockets.py", site_packages)
+    (site_packages / "wine.pth").write_text("import wine_sockets\n", encoding="utf-8")
 
 
 def check_out_with_crlf(scratch: Path, target: Path) -> None:
@@ -101,9 +104,6 @@ def wine_prefix(directory: Path, python_directory: Path) -> Iterator[None]:
         WINEDEBUG="-all",
         # Wine would offer to download the first two. Its own C runtime lacks a function that NumPy needs.
         WINEDLLOVERRIDES="mscoree,mshtml=;ucrtbase=n,b",
-        # Wine 8's server reads a freed socket if one thread closes it while another shuts it down, and can then crash.
-        # A large cache keeps glibc from overwriting that memory.
-        GLIBC_TUNABLES="glibc.malloc.tcache_count=65535",
         USER=USER_NAME,
         LC_ALL="C.UTF-8",
         WINEPATH=rf"{home};{home}\Library\bin",
