@@ -1,4 +1,4 @@
-"""Keeps a thread from closing a socket while another thread controls it. wine.py loads this in every Windows process.
+"""Keeps a thread from closing a socket while another thread controls it. wine.py installs this in Wine's Python.
 
 Wine 8's server frees a closed socket even if such a call still refers to it, and then crashes.
 """
@@ -9,7 +9,7 @@ import threading
 from collections.abc import Callable
 
 SERIALIZED_METHODS = ("_real_close", "getpeername", "getsockname", "setblocking", "settimeout", "shutdown")
-"""The methods that release the GIL but never wait for the network."""
+"""A connection's methods that release the GIL but never wait for the network."""
 
 lock = threading.RLock()
 
