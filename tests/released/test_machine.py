@@ -1,4 +1,4 @@
-"""Tests that the state machine applies commands exactly as release ef30842 does, as a mixed cluster requires."""
+"""Tests that the state machine replays old log entries exactly as release ef30842 applied them."""
 
 import gzip
 import json

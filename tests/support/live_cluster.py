@@ -25,7 +25,7 @@ FIRST_PORT = 12_000
 LAST_PORT = 32_000
 """Upper limit of the test ports, below the ephemeral range (from 32768 on Linux and 49152 elsewhere)."""
 PORTS_PER_BLOCK = 50
-RELEASED_PORTS = range(27_400, 27_550)
+RELEASED_PORTS = range(27_400, 27_600)
 """Ports of the stored nodes in tests/released. The allocator skips them, since it holds a block until exit."""
 
 HEARTBEAT_MS = 40
