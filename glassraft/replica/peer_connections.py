@@ -23,7 +23,6 @@ from functools import partial
 from typing import TypeGuard
 
 from glassraft.errors import BadArgument
-from glassraft.jobqueue.machine.state_machine_versions import STATE_MACHINE_V3
 from glassraft.raft.configuration import Address
 from glassraft.raft.inputs import RequestInTransit
 from glassraft.raft.messages import (
@@ -119,8 +118,6 @@ class Peer:
         self._control_is_up = False
         self._down_reason = "not connected"
         """Why the connection for small messages is down, if it is."""
-        self._supports_length_prefix = False
-        """True if the peer has reported a version that accepts length-prefixed commands in AppendEntries."""
         self._in_flight: deque[tuple[Request, str, float]] = deque()
         self._bulk = Connection(host, port, connect_timeout_s=CONNECT_TIMEOUT_S, access=access)
         self._bulk_queue: queue.SimpleQueue[tuple[Request, MessageMetadata] | None] = queue.SimpleQueue()
@@ -221,7 +218,7 @@ class Peer:
             lost_entry=metadata.lost_entry,
             idle=metadata.idle,
         )
-        return encode_request(message, context, raw_commands=self._supports_length_prefix)
+        return encode_request(message, context)
 
     def _report_lost_message(self, message: Message, id: str, reason: str) -> None:
         self._enqueue(MessageLost(message, id, reason))
@@ -281,7 +278,7 @@ class Peer:
     def _close_small_message_connection(self) -> None:
         with self._control_lock:
             self._down_reason = "connection broke"
-            self._control_is_up = self._supports_length_prefix = False
+            self._control_is_up = False
             self._control.close()
             in_flight = list(self._in_flight)
             self._in_flight.clear()
@@ -358,7 +355,6 @@ class Peer:
             self._is_rejected = False
             for warning in self._rejection_warnings.values():
                 warning.log_problem_resolved()
-        self._supports_length_prefix = self._supports_length_prefix or context.machine_version >= STATE_MACHINE_V3
         arrived, inbound = MessageArrived(reply, to_message_metadata(context)), self._links.inbound
         if self.id in inbound:
             deliver_with_fault(

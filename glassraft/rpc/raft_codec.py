@@ -115,10 +115,8 @@ class RaftMessageHeader(NamedTuple):
 # Calls
 
 
-def encode_request(
-    message: Request, context: RaftMessageHeader, *, raw_commands: bool = False
-) -> tuple[str, tuple[Any, ...]]:
-    """Return the RPC name and parameters of a Raft request. `raw_commands` omits escaping, for newer peers."""
+def encode_request(message: Request, context: RaftMessageHeader) -> tuple[str, tuple[Any, ...]]:
+    """Return the RPC name and parameters of a Raft request."""
     struct = context.to_struct()
     if isinstance(message, RequestVote):
         last = message.last_log
@@ -136,7 +134,7 @@ def encode_request(
     if context.lost_entry is not None:
         struct["lostBy"] = message.receiver
     prev = message.prev_log
-    entries = encode_entries(message.entries, raw_commands=raw_commands)
+    entries = encode_entries(message.entries)
     params = (message.term, message.sender, prev.index, prev.term, entries, message.leader_commit, struct)
     return "AppendEntries", params
 
@@ -310,28 +308,28 @@ def _get_sender_id(fields: Mapping[str, Any], name: str, context: RaftMessageHea
 _encode_json = make_encoder()
 _decode_leading_json_value = json.JSONDecoder().raw_decode
 _ENTRY_KINDS = ("noop", "command", "configuration")
-_last_encoded_entries: tuple[Entry | None, Entry | None, int, bool, str] = (None, None, 0, False, "")
+_last_encoded_entries: tuple[Entry | None, Entry | None, int, str] = (None, None, 0, "")
 """A cache of the most recently encoded entries, because a leader sends the same entries to every peer."""
 
 
-def encode_entries(entries: Sequence[Entry], *, raw_commands: bool) -> str:
+def encode_entries(entries: Sequence[Entry]) -> str:
     """Encode entries as JSON, [[index, term, kind, command], ...], at a seventh of the cost of XML-RPC structs.
 
-    With `raw_commands`, the JSON holds only the commands' lengths and the commands follow it, which avoids
-    escaping them again. The first release cannot read this format.
+    If the commands are printable ASCII, the JSON holds only their lengths and they follow it, which avoids escaping
+    them again.
     """
     if not entries:
         return "[]"
     global _last_encoded_entries
-    first, last, *form, text = _last_encoded_entries
-    if entries[0] is not first or entries[-1] is not last or form != [len(entries), raw_commands]:
+    first, last, count, text = _last_encoded_entries
+    if entries[0] is not first or entries[-1] is not last or count != len(entries):
         commands = [entry.command for entry in entries]
-        if raw_commands and all(map(is_printable_ascii, commands)):  # other characters may be invalid in XML
+        if all(map(is_printable_ascii, commands)):  # other characters may be invalid in XML
             rows = [(entry.index, entry.term, entry.kind, len(entry.command)) for entry in entries]
             text = "".join((_encode_json(rows), *commands))
         else:
             text = _encode_json([(entry.index, entry.term, entry.kind, entry.command) for entry in entries])
-        _last_encoded_entries = (entries[0], entries[-1], len(entries), raw_commands, text)
+        _last_encoded_entries = (entries[0], entries[-1], len(entries), text)
     return text
 
 

@@ -62,8 +62,8 @@ class RaftRpcHandlers:
         `"command"` or `"configuration"`. The commands follow that JSON verbatim, which avoids escaping them again, and
         `length` counts a command's characters. Indexes follow `prevLogIndex` without a gap, and terms never decrease.
 
-        The JSON may instead contain each command in place of its length. A leader uses that form unless the receiver
-        is known to support state machine version 3.
+        The JSON may instead contain each command in place of its length. A leader uses that form if a command has
+        characters other than printable ASCII.
 
         A configuration's command is a JSON object with sorted keys and IDs:
         `{"addresses":{"1":["127.0.0.1",7401]},"learners":[],"t":1700000000000,"voters":[1]}`.

@@ -21,7 +21,7 @@ def through_xml(*values):
 def transmit(message):
     header = raft_codec.RaftMessageHeader("n1-1", 1, 1, message.sender, "cluster")
     if isinstance(message, raft_codec.Request):
-        method, params = raft_codec.encode_request(message, header, raw_commands=True)
+        method, params = raft_codec.encode_request(message, header)
         return raft_codec.decode_request(method, through_xml(*params), message.receiver)[0]
     (struct,) = through_xml(raft_codec.reply_to_struct(message, header))
     return raft_codec.reply_from_struct(type(message).__name__.removesuffix("Reply"), struct, message.receiver)[0]

@@ -61,7 +61,6 @@ class FakeNode:
         self.fault: Fault | None = None
         self.received: list[int] = []
         self.entries: list[str] = []
-        self.machine_version = 0
         self.probe_count = 0
         self.server = RpcServer("127.0.0.1", port, limits=limits, priority_methods=("AppendEntries", "RequestVote"))
         self.server.register_function(self.append_entries, "AppendEntries")
@@ -81,10 +80,7 @@ class FakeNode:
         self.entries.append(params[4])
         if self.fault:
             raise self.fault
-        return reply_to_struct(
-            success_reply(message),
-            RaftMessageHeader("n2-1", 1, 1, self.id, CLUSTER_ID, machine_version=self.machine_version),
-        )
+        return reply_to_struct(success_reply(message), RaftMessageHeader("n2-1", 1, 1, self.id, CLUSTER_ID))
 
     def founders(self) -> dict[str, Any]:
         self.probe_count += 1
@@ -196,32 +192,15 @@ def test_large_messages_are_delivered(node: FakeNode, connect: Connect, inputs: 
     eventually(lambda: inputs.rounds == [1, 2])
 
 
-@pytest.mark.parametrize(("machine", "then"), [(2, '[[1,1,"command","\\"x\\""]]'), (3, '[[1,1,"command",3]]"x"')])
-def test_commands_are_sent_unescaped_only_if_peer_version_supports_it(
-    machine: int, then: str, node: FakeNode, connect: Connect, inputs: RecordedInputs
+@pytest.mark.parametrize(
+    ("command", "sent"), [('"x"', '[[1,1,"command",3]]"x"'), ('"é"', '[[1,1,"command","\\"\\u00e9\\""]]')]
+)
+def test_commands_are_escaped_only_if_they_are_not_ascii(
+    command: str, sent: str, node: FakeNode, connect: Connect, inputs: RecordedInputs
 ) -> None:
-    node.machine_version = machine
-    peer = wait_connected(connect(node.port))
-    send(peer, 1, '"x"')
+    send(wait_connected(connect(node.port)), 1, command)
     eventually(lambda: inputs.rounds == [1])
-    send(peer, 2, '"x"')
-    eventually(lambda: inputs.rounds == [1, 2])
-    assert node.entries == ['[[1,1,"command","\\"x\\""]]', then]
-
-
-def test_old_encoding_is_used_after_peer_restarts_with_older_version(connect: Connect, inputs: RecordedInputs) -> None:
-    node = FakeNode()
-    node.machine_version = 3
-    peer = wait_connected(connect(node.port))
-    send(peer, 1)
-    eventually(lambda: inputs.rounds == [1])
-    node.stop()
-    eventually(lambda: not peer._control_is_up)
-    older = FakeNode(node.port)
-    send(wait_connected(peer), 2)
-    eventually(lambda: inputs.rounds == [1, 2])
-    assert older.entries == ['[[1,1,"command","x"]]']
-    older.stop()
+    assert node.entries == [sent]
 
 
 def test_large_message_does_not_block_small_ones(node: FakeNode, connect: Connect, inputs: RecordedInputs) -> None:

@@ -1,6 +1,5 @@
 """Tests of the Raft message codec: round trips, the paper's parameter order, and validation on receipt."""
 
-import json
 from typing import Any
 
 import pytest
@@ -112,9 +111,9 @@ append_successes = st.builds(
 
 
 @pytest.mark.thorough
-@given(votes | pre_votes | appends() | installs() | timeout_now_requests, contexts(), st.booleans())
-def test_request_round_trips(message: Request, context: RaftMessageHeader, as_they_are: bool) -> None:
-    method, params = decode_call(encode_call(*encode_request(message, context, raw_commands=as_they_are)))
+@given(votes | pre_votes | appends() | installs() | timeout_now_requests, contexts())
+def test_request_round_trips(message: Request, context: RaftMessageHeader) -> None:
+    method, params = decode_call(encode_call(*encode_request(message, context)))
     assert method == type(message).__name__
     assert decode_request(method, params, receiver=1) == (message, context)
 
@@ -139,7 +138,7 @@ def test_vote_and_append_parameters_follow_paper_order() -> None:
     assert (method, params[:4]) == ("RequestVote", (5, 3, 17, 4))
     method, params = encode_request(APPEND, CONTEXT)
     assert (method, params[:4], params[5]) == ("AppendEntries", (5, 3, 17, 4), 16)
-    assert json.loads(params[4]) == [[18, 5, "command", '{"op":"Submit"}']]
+    assert params[4] == '[[18,5,"command",15]]{"op":"Submit"}'
     assert params[6]["round"] == 9
 
 
