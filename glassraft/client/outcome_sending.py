@@ -1,10 +1,9 @@
 """Sending outcome records through the public methods of a queue client.
 
-A worker accepts any object with these methods, and a subclass of `JobQueue` may override them. They therefore receive
-the tuples that they document instead of records, and optional parameters only when there is something to pass.
+A subclass of `JobQueue` may override these methods. They therefore receive the tuples that they document instead of
+records, and optional parameters only when there is something to pass.
 """
 
-import inspect
 from collections.abc import Callable, Sequence
 from typing import Any
 
@@ -14,14 +13,13 @@ from glassraft.jobqueue.commands.records import Completion, Outcome, Release
 
 def send_outcomes(queue: object, outcomes: Sequence[Outcome]) -> Sequence[JobActionResult]:
     """Report outcomes of one type with `complete_many`, `fail_many` or `release_many`, and return the responses."""
-    method = f"{outcomes[0].op.lower()}_many"
-    send: Callable[..., Sequence[JobActionResult]] = getattr(queue, method)
-    return send([_to_tuple(each) for each in outcomes], **_options(queue, method, outcomes))
+    send: Callable[..., Sequence[JobActionResult]] = getattr(queue, f"{outcomes[0].op.lower()}_many")
+    return send([_to_tuple(each) for each in outcomes], **_options(outcomes))
 
 
-def options_for_take(queue: object, completions: Sequence[Outcome]) -> dict[str, Any]:
+def options_for_take(completions: Sequence[Outcome]) -> dict[str, Any]:
     """Return the keyword arguments with which `take` reports these completions."""
-    return {"complete": [_to_tuple(each) for each in completions], **_options(queue, "take", completions)}
+    return {"complete": [_to_tuple(each) for each in completions], **_options(completions)}
 
 
 def _to_tuple(outcome: Outcome) -> tuple[Any, ...]:
@@ -33,19 +31,10 @@ def _to_tuple(outcome: Outcome) -> tuple[Any, ...]:
     return tuple(outcome.to_wire())
 
 
-def _options(queue: object, method: str, outcomes: Sequence[Outcome]) -> dict[str, Any]:
+def _options(outcomes: Sequence[Outcome]) -> dict[str, Any]:
     options: dict[str, Any] = {}
     if any(each.run_ms is not None for each in outcomes):
         options["run_times"] = [None if each.run_ms is None else each.run_ms / 1_000 for each in outcomes]
-    if any(each.progress for each in outcomes) and accepts(queue, method, "progress"):
+    if any(each.progress for each in outcomes):
         options["progress"] = [each.progress for each in outcomes]
     return options
-
-
-def accepts(queue: object, method: str, *parameters: str) -> bool:
-    """Return True if a method of the queue has these optional parameters, which a custom queue object may lack."""
-    try:
-        inspect.signature(getattr(queue, method)).bind_partial(**dict.fromkeys(parameters))
-    except (AttributeError, TypeError, ValueError):
-        return False
-    return True

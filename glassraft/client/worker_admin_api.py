@@ -16,9 +16,10 @@ class ClaimedJobs(list[ClaimedJob]):
 
     Attributes:
         is_quiet: Whether the worker has been asked to stop claiming jobs (see `Workers.quiet`).
-        supports_prefetch: Whether the cluster can grant extra jobs. It is False while any node runs an older
-            release, and for a call with neither `prefetch` nor `about`.
-        supports_start: Whether the cluster accepts `start`, `complete` and `run_times`, under the same conditions.
+        supports_prefetch: Whether the cluster can grant extra jobs. It is False before state machine
+            version 4, and for a call with neither `prefetch` nor `about`.
+        supports_start: Whether the cluster accepts `start`, `complete` and `run_times`. The conditions are the same,
+            but it needs version 5.
         completed: The result of each item of `complete`. If it is empty, report them with `complete_many`.
     """
 

@@ -4,20 +4,22 @@ import logging
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final, Protocol, TypeAlias
 
-from glassraft.api_types import ClaimedJob, JobActionResult, LeaseRenewal, UnknownTaskAdvice
+from glassraft.api_types import JobActionResult, UnknownTaskAdvice
+from glassraft.client.job_claim_api import LeaseRenewals
+from glassraft.client.worker_admin_api import ClaimedJobs
+from glassraft.jobqueue.commands.records import ProgressReport
 
 LOGGER: Final = logging.getLogger("glassraft.worker")
 
 QueueNamesOrWeights: TypeAlias = Sequence[str] | Mapping[str, int]
 """Queue names in order of priority, or a mapping from queue names to weights."""
 
+RunTimes: TypeAlias = Sequence[float | None]
+ProgressReports: TypeAlias = Sequence[ProgressReport | None]
+
 
 class WorkerQueueClient(Protocol):
-    """The subset of `JobQueue` that a worker uses. Implementations must be thread-safe.
-
-    The `about` parameters carry the worker's details for the leader's worker list. If the object also has
-    `tell_problem`, as `JobQueue` does, the worker reports job processes that do not start.
-    """
+    """The methods of `JobQueue` that a worker uses, as `JobQueue` documents them. They must be thread-safe."""
 
     def take(
         self,
@@ -28,41 +30,32 @@ class WorkerQueueClient(Protocol):
         lease: float,
         wait: float,
         about: Mapping[str, Any],
-    ) -> Sequence[ClaimedJob]:
-        """Claim up to `count` jobs, waiting up to `wait` seconds for the first.
-
-        The result has an attribute `is_quiet`, which is true if the worker should stop claiming jobs for now.
-
-        If the method also accepts `prefetch` and `prefetch_bytes`, as `JobQueue.take` does, the worker prefetches.
-        The worker uses `start`, `complete` and `run_times` only if all methods accept them as those of `JobQueue` do.
-        """
+        prefetch: int = ...,
+        prefetch_bytes: int = ...,
+        start: bool = ...,
+        complete: Sequence[Sequence[Any]] = ...,
+        run_times: RunTimes = ...,
+        progress: ProgressReports = ...,
+    ) -> ClaimedJobs: ...
 
     def extend(
         self, worker: str, items: Iterable[Sequence[Any]], *, lease: float, about: Mapping[str, Any]
-    ) -> Sequence[LeaseRenewal]:
-        """Renew job leases, given as (job, token) or (job, token, fraction, note).
+    ) -> LeaseRenewals: ...
 
-        Return one response per item, with the key "ok", and "cancel_requested" if the job should stop.
-        """
+    def complete_many(
+        self, items: Iterable[Sequence[Any]], *, run_times: RunTimes = ..., progress: ProgressReports = ...
+    ) -> Sequence[JobActionResult]: ...
 
-    def complete_many(self, items: Iterable[Sequence[Any]]) -> Sequence[JobActionResult]:
-        """Report successful attempts as (job, token, result, submit), where `submit` lists follow-up jobs."""
+    def fail_many(
+        self, items: Iterable[Sequence[Any]], *, run_times: RunTimes = ..., progress: ProgressReports = ...
+    ) -> Sequence[JobActionResult]: ...
 
-    def fail_many(self, items: Iterable[Sequence[Any]]) -> Sequence[JobActionResult]:
-        """Report failed attempts as (job, token, error, traceback, retry)."""
+    def release_many(
+        self, items: Iterable[Sequence[Any]], *, run_times: RunTimes = ..., progress: ProgressReports = ...
+    ) -> Sequence[JobActionResult]: ...
 
-    def release_many(self, items: Iterable[Sequence[Any]]) -> Sequence[JobActionResult]:
-        """Return claimed jobs to the queue, given as (job, token, delay, reason, task_is_unknown, cancels_itself).
+    def tell_unknown(self, worker: str, tasks: Iterable[str], queue: str, task: str) -> UnknownTaskAdvice: ...
 
-        The item of a prefetched job that never started has a seventh field, which is True.
-        """
+    def tell_problem(self, worker: str, queues: Sequence[str], problem: str, *, about: Mapping[str, Any]) -> None: ...
 
-    def tell_unknown(self, worker: str, tasks: Iterable[str], queue: str, task: str) -> UnknownTaskAdvice:
-        """Tell the leader that the worker claimed a job of the unknown `task`, and that it can run only `tasks`.
-
-        In the response, `others` is true if another worker of `queue` may know the task, and `at_once` is true if
-        the job should be released without a delay.
-        """
-
-    def tell_end(self, worker: str, life: str) -> None:
-        """Remove a stopping worker from the leader's worker list. `life` is a random ID of this run of the worker."""
+    def tell_end(self, worker: str, life: str) -> None: ...

@@ -6,7 +6,8 @@ import time
 from collections.abc import Iterable, Sequence
 from typing import Any
 
-from glassraft.client.worker_admin_api import encode_job_success_report
+from glassraft.client.job_claim_api import LeaseRenewals
+from glassraft.client.worker_admin_api import ClaimedJobs, encode_job_success_report
 from glassraft.errors import GlassraftError
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.commands import commands
@@ -78,9 +79,10 @@ class InMemoryQueue:
 
     # Methods that a worker calls
 
-    def take(
-        self, worker: str, queues: Any, count: int, *, lease: float, wait: float, about: Any = None
-    ) -> Sequence[dict[str, Any]]:
+    def take(self, worker: str, queues: Any, count: int, *, lease: float, wait: float, **_: Any) -> ClaimedJobs:
+        """Claim jobs, but grant no extra ones for the worker's buffer."""
+        if not count:
+            return ClaimedJobs([])
         deadline = time.monotonic() + wait
         while True:
             taken = self.command(
@@ -89,36 +91,37 @@ class InMemoryQueue:
             self.max_jobs_per_take = max(self.max_jobs_per_take, len(taken))
             if taken:
                 with self.lock:
-                    return self.reader.get_claimed_jobs([ids.parse_job_id(job) for job, _ in taken])
+                    return ClaimedJobs(self.reader.get_claimed_jobs([ids.parse_job_id(job) for job, _ in taken]))
             if time.monotonic() >= deadline:
-                return []
+                return ClaimedJobs([])
             time.sleep(0.01)
 
     def extend(self, worker: str, items: Iterable[Sequence[Any]], *, lease: float, about: Any = None) -> Any:
         self.extend_count += 1
-        return self.command(
-            "Extend", commands.check_extend_leases_command(worker, [list(item) for item in items], round(lease * 1_000))
-        )
+        arguments = commands.check_extend_leases_command(worker, [list(item) for item in items], round(lease * 1_000))
+        return LeaseRenewals(self.command("Extend", arguments))
 
     def fail(self, job: str, token: int, error: str, traceback: str, *, retry: bool = True) -> str:
         return self.single_item_command(
             "Fail", commands.check_fail_jobs_command([[job, token, error, traceback, retry]])
         )
 
-    def complete_many(self, items: Iterable[Sequence[Any]]) -> Any:
+    def complete_many(self, items: Iterable[Sequence[Any]], **_: Any) -> Any:
         wire = [list(encode_job_success_report(item)) for item in items]
         self.completion_batch_sizes.append(len(wire))
         return self.command("Complete", commands.check_complete_jobs_command(wire))
 
-    def fail_many(self, items: Iterable[Sequence[Any]]) -> Any:
+    def fail_many(self, items: Iterable[Sequence[Any]], **_: Any) -> Any:
         return self.command("Fail", commands.check_fail_jobs_command([list(item) for item in items]))
 
-    def release_many(self, items: Iterable[Sequence[Any]]) -> Any:
+    def release_many(self, items: Iterable[Sequence[Any]], **_: Any) -> Any:
         wire = [[job, token, round(delay * 1_000), *more] for job, token, delay, *more in items]
         return self.command("Release", commands.check_release_jobs_command(wire))
 
     def tell_unknown(self, worker: str, tasks: Iterable[str], queue: str, task: str) -> dict[str, bool]:
         return {"others": False}
+
+    def tell_problem(self, worker: str, queues: Any, problem: str, *, about: Any) -> None: ...
 
     def tell_end(self, worker: str, life: str) -> None: ...
 

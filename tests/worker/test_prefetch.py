@@ -6,7 +6,7 @@ slot and the following ones for the buffer.
 
 import logging
 import threading
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
@@ -252,14 +252,6 @@ def test_jobs_stop_starting_when_unreported_outcomes_reach_their_bound(
         assert len(started) == (3 if value == 3 else 4)
         recovered.set()
         assert all(job.result(30) for job in jobs)
-
-
-def test_queue_object_without_prefetch_parameters_works(queue: JobQueue, monkeypatch: pytest.MonkeyPatch) -> None:
-    take: Callable[..., Any] = queue.take
-    monkeypatch.setattr(queue, "take", lambda worker, queues, count, *, lease, wait, about: take(worker, queues, count))
-    jobs = [queue.submit("double", n) for n in range(10)]
-    with running_workers(make_worker(queue)):
-        assert [job.result(30) for job in jobs] == list(range(0, 20, 2))
 
 
 @pytest.mark.parametrize("prefetch", [-1, 501, 1.5, "4", True])

@@ -175,7 +175,7 @@ class Claims:
             self.backoff.record_failure("cannot claim jobs", event.error)
         self._outbox.settle(self._carried, ())
         if not isinstance(event.error, NoQuorum | OutcomeUnknown):
-            self._supports_start = False  # The cluster may have been replaced with one of an older release.
+            self._supports_start = False  # A restored cluster may have an older state machine version.
         elif self.in_flight.start:
             self.is_in_doubt = True
         self.in_flight = None

@@ -48,8 +48,7 @@ class ClaimFailed(Event):
 @dataclass
 class Renewed(Event):
     responses: Sequence[LeaseRenewal]
-    is_quiet: bool | None = None
-    """None if the node is too old to report it."""
+    is_quiet: bool = False
 
 
 @dataclass

@@ -51,7 +51,6 @@ class WorkerSettings:
     lease_s: float = LEASE_S
     grace_s: float = SHUTDOWN_GRACE_PERIOD_S
     prefetch: int | None = None
-    can_prefetch: bool = True
     can_kill: bool = True
     can_lend_slots: bool = True
     """Whether the executor can run an extra job in place of one that is waiting for other jobs."""

@@ -40,7 +40,7 @@ class Slots:
         self._step = step
         self._concurrency = settings.slots
         self._max_lent = max(settings.slots, MIN_EXTRA_SLOTS_FOR_WAITING_JOBS) if settings.can_lend_slots else 0
-        self.policy = PrefetchPolicy(settings.slots, settings.prefetch if settings.can_prefetch else 0)
+        self.policy = PrefetchPolicy(settings.slots, settings.prefetch)
         self._warn_of_deadlock_at = math.inf
         self.buffer: deque[Attempt] = deque()
         self.occupied: dict[Attempt, float] = {}

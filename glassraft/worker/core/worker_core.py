@@ -286,8 +286,7 @@ class WorkerCore:
         return has_ignored_abort and is_overdue and not self.settings.can_kill
 
     def _on_renewed(self, event: events.Renewed) -> None:
-        if event.is_quiet is not None:  # A worker whose slots are full sends no claims.
-            self.claims.set_quiet(event.is_quiet)
+        self.claims.set_quiet(event.is_quiet)  # A worker whose slots are full sends no claims.
         for attempt, response in self._leases.on_response(event):
             if not response["ok"]:
                 self._abort(attempt, AbortReason.LEASE_LOST)

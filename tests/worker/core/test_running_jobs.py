@@ -164,10 +164,10 @@ def test_reason_of_cancel_or_snooze_is_logged_on_one_line_and_stored_unchanged(e
     assert worker.pop_log().endswith(": first second")
 
 
-def test_busy_worker_learns_from_renewals_whether_it_is_quiet_unless_the_node_is_too_old():
+def test_busy_worker_learns_from_renewals_whether_it_is_quiet():
     worker = SteppedWorker(prefetch=0)
     worker.start(PLAIN)
-    for reported, expected in [(None, False), (True, True), (None, True), (False, False)]:
+    for reported in (False, True, True, False):
         worker.wait(11)
         worker.step(events.Renewed([OK], reported))
-        assert worker.core.claims.is_quiet is expected
+        assert worker.core.claims.is_quiet is reported
