@@ -143,7 +143,7 @@ class LeaderSearch:
         self._busy_message = ""  # from an overloaded node, usually the leader that all others redirect to
         self._is_leader_busy = False  # in this round, so the other nodes need not be tried
         self._voter_count = len(known.nodes)  # an estimate until a node reports the number of voters
-        self._voter_ids: list[int] | None = None  # older versions report neither these nor their own IDs
+        self._voter_ids: list[int] | None = None  # unknown until a node reports them
         self._configuration_index = 0
         self._node_ids: dict[int, int] = {}
 

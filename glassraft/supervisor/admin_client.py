@@ -152,7 +152,7 @@ def wait_for_stable_members(client: LeaderClient, timeout_s: float) -> set[int]:
 def wait_for_stable_leader_status(client: LeaderClient, timeout_s: float) -> dict[str, Any]:
     """Wait until no membership change is pending and return the leader's State. Raise `GlassraftError` on timeout."""
     deadline = time.monotonic() + timeout_s
-    while (state := _fetch_leader_status(client)).get("members_are_changing"):
+    while (state := _fetch_leader_status(client))["members_are_changing"]:
         if time.monotonic() >= deadline:
             raise GlassraftError("a membership change is in progress: try again when it has finished")
         time.sleep(RETRY_INTERVAL_S)

@@ -14,6 +14,7 @@ import glassraft
 from glassraft import JobQueue, api_types, testing
 from glassraft.client.async_bulk_operations import AsyncBatch, AsyncBulk
 from glassraft.client.async_client import AsyncSchedules, AsyncWorkers
+from glassraft.client.job_claim_api import LeaseRenewals
 from glassraft.client.schedules import Schedules
 from glassraft.client.worker_admin_api import ClaimedJobs, Workers
 from glassraft.jobqueue.commands.job_options import JOB_OPTION_VALIDATORS
@@ -72,10 +73,11 @@ class Checker:
             for key, item in value.items():
                 self.check(key, params[0], path)
                 self.check(item, params[1], f"{path}[{key!r}]")
-        elif origin is not None or kind is ClaimedJobs:
+        elif origin is not None or kind in (ClaimedJobs, LeaseRenewals):
             assert isinstance(value, list), path
+            item_kind = (params or get_args(kind.__orig_bases__[0]))[0]
             for position, item in enumerate(value):
-                self.check(item, params[0] if params else api_types.ClaimedJob, f"{path}[{position}]")
+                self.check(item, item_kind, f"{path}[{position}]")
         else:
             assert kind is Any or type(value) is kind, path
 
@@ -216,16 +218,8 @@ def test_types_match_real_responses(make_cluster, monkeypatch):
         never_present |= {f"{name}.{key}" for key in kind.__optional_keys__ - set.union(*key_sets)}
         always_present |= {f"{name}.{key}" for key in kind.__optional_keys__ & set.intersection(*key_sets)}
     assert never_present == set()
-    # These are absent only while a bulk operation is running, if a schedule has no future run, or from an old node.
-    rarely_absent = {"BulkDetails.finished_ms", "ScheduleDetails.due_ms", "ScheduleSummary.due_ms", "NodeHealth.repair"}
-    absent_from_older_nodes = {
-        "Stats.obstacles",
-        "Stats.last_dead",
-        "ClaimedJob.tags",
-        "TaskError.pattern",
-        "TaskError.recovered",
-    }
-    assert always_present <= rarely_absent | absent_from_older_nodes
+    # These are absent only while a bulk operation is running, or if a schedule has no future run.
+    assert always_present <= {"BulkDetails.finished_ms", "ScheduleDetails.due_ms", "ScheduleSummary.due_ms"}
 
 
 def test_new_job_columns_and_options_are_declared():

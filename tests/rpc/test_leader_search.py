@@ -56,7 +56,7 @@ def test_error_is_no_quorum_if_only_a_removed_node_responds() -> None:
 @pytest.mark.parametrize(
     "detail",
     [{"members": 5}, {"members": 5, "node_id": [], "voters": 3, "configuration_index": "9"}],
-    ids=["older version", "malformed"],
+    ids=["incomplete", "malformed"],
 )
 def test_nodes_that_do_not_identify_themselves_are_counted(detail: dict[str, Any]) -> None:
     assert diagnose({0: detail, 1: detail}).startswith("no quorum: 2 of 5 nodes reachable")

@@ -42,10 +42,6 @@ def test_wait_for_stable_members_times_out() -> None:
         admin_client.wait_for_stable_members(FakeLeader(make_state(1, 3, changing=True)), 0.0)
 
 
-def test_members_are_stable_if_old_release_omits_changing_flag() -> None:
-    assert admin_client.wait_for_stable_members(FakeLeader({"members": [1], "learners": [4]}), 0.0) == {1, 4}
-
-
 class ScriptedClient:
     """A fake `LeaderClient` that raises the given errors in order, then repeats the last. None means success."""
 

@@ -223,7 +223,7 @@ def format_obstacles(statistics: Stats, queues: Collection[str] | None = None) -
     """Format a line to append for each queue, or each of `queues`, whose jobs are kept from starting."""
     return "".join(
         f"\njobs are held up in queue {console.escape_to_single_line(name)}: {obstacle}"
-        for name, obstacle in statistics.get("obstacles", {}).items()
+        for name, obstacle in statistics["obstacles"].items()
         if queues is None or name in queues
     )
 

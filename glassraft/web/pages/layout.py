@@ -74,7 +74,7 @@ def render_page(template: str, **values: Any) -> str:
     source = data.current()
     if "now_ms" not in values:
         values["now_ms"] = source.stats()["now_ms"]
-        values["obstacles"] = source.stats().get("obstacles", {})
+        values["obstacles"] = source.stats()["obstacles"]
     if "status" not in values:
         values["status"] = source.nodes(recent=True)
     return render_template(template, staleness=source.staleness, may=source.permissions, user=source.user, **values)
