@@ -12,7 +12,7 @@
 This script assembles a window from the parts in glassraft/gui/. Three of them show how it works:
 
     glassraft/gui/event_sources/live_cluster.py    polls each node over XML-RPC for its new events
-    glassraft/gui/state/cluster_model.py           builds the cluster's state from those events
+    glassraft/gui/model/cluster_model.py           builds the cluster's state from those events
     glassraft/gui/tk/canvas.py                     draws that state with Tk, as shapes from glassraft/gui/scene/
 
 cluster.py opens the same window through `run_window`, and adds controls for its node processes.
@@ -47,7 +47,7 @@ from glassraft.gui.event_sources.recorded_runs import pack_run_archive
 from glassraft.gui.export.screenshot import ScreenshotOptions
 from glassraft.gui.export.screenshot import save_screenshot as save
 from glassraft.gui.lesson_catalog import LESSONS_CHAPTER_TITLE, CatalogEntry, read_chapters
-from glassraft.gui.state.view_state import DEFAULT_TABS
+from glassraft.gui.view_state import DEFAULT_TABS
 from glassraft.gui.window_launchers import make_launchers, spawn_window
 from glassraft.playground.challenge_goals import script_up_to_goal_command
 from glassraft.util import console

@@ -12,9 +12,9 @@ from typing import Final
 
 from glassraft.gui.drawing.theme import DARK_THEME, LIGHT_THEME, Theme
 from glassraft.gui.export import svg
+from glassraft.gui.model.cluster_model import ClusterModel
 from glassraft.gui.scene import RenderContext, draw_panel
-from glassraft.gui.state.cluster_model import ClusterModel
-from glassraft.gui.state.view_state import LEGEND_PARTS, ViewState
+from glassraft.gui.view_state import LEGEND_PARTS, ViewState
 from glassraft.gui.windows.lesson import SimulatedLessonWindow
 from glassraft.learning.course import read_lessons_by_id
 from glassraft.learning.moved_steps import MOVED_STEPS

@@ -9,7 +9,7 @@ import pytest
 
 from glassraft.events import EventWriter, Fold, InvariantChecker, read_all
 from glassraft.gui.event_sources.base import RecordedEventSource
-from glassraft.gui.state.cluster_model import ClusterModel
+from glassraft.gui.model.cluster_model import ClusterModel
 from glassraft.narration.log_filter import LogFilter
 from glassraft.narration.log_printer import LogPrinter
 from tests.gui.simulated_viewing import FAULTY_NETWORK_RECORDING, JOB_RECORDING

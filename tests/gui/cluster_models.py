@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 
 from glassraft.gui.event_sources.base import NodeConnectionStatus
-from glassraft.gui.state.cluster_model import ClusterModel
+from glassraft.gui.model.cluster_model import ClusterModel
 from tests.gui.event_streams import EventScript, make_batch
 
 

@@ -7,7 +7,7 @@ import pytest
 
 from glassraft.events import Fold
 from glassraft.gui.drawing.layout import Annulus
-from glassraft.gui.state.view_state import ClickTarget
+from glassraft.gui.view_state import ClickTarget
 from glassraft.playground.playground import Playground
 from tests.gui.screens import Button, Screen
 

@@ -8,7 +8,7 @@ import sys
 import time
 
 from glassraft.gui.event_sources.base import EventBatchOrStatusUpdate, NodeConnectionStatus
-from glassraft.gui.state.cluster_model import ClusterModel
+from glassraft.gui.model.cluster_model import ClusterModel
 from glassraft.gui.windows.main import MainWindow
 from tests.gui.conftest import FakeControls
 from tests.gui.event_streams import MEMBERS, EventScript, make_batch

@@ -12,7 +12,7 @@ from glassraft.gui.drawing.shapes import Circle, DisplayList, Text, TextWidthFun
 from glassraft.gui.drawing.theme import LIGHT_THEME
 from glassraft.gui.export import typeface
 from glassraft.gui.export.screenshot import write_image
-from glassraft.gui.state.view_state import LEGEND_PARTS
+from glassraft.gui.view_state import LEGEND_PARTS
 from tests.gui.simulated_viewing import watch_submission
 from tests.support.scripts import ROOT
 

@@ -15,7 +15,7 @@ from PIL import Image
 from glassraft.gui.drawing.layout import simplify_layout
 from glassraft.gui.drawing.theme import LIGHT_THEME
 from glassraft.gui.export import typeface
-from glassraft.gui.state.view_state import LEGEND_PARTS
+from glassraft.gui.view_state import LEGEND_PARTS
 from tests.gui.frame_renderer import measure_text, render_panel
 from tests.gui.recordings import kill_at_one_copy_and_at_three, record
 from tests.gui.simulated_viewing import watch_submission

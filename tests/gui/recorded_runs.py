@@ -1,7 +1,7 @@
 """A function that loads a recorded run for the window's tests."""
 
 from glassraft.gui.event_sources.base import RecordedEventSource
-from glassraft.gui.state.cluster_model import ClusterModel
+from glassraft.gui.model.cluster_model import ClusterModel
 
 
 def load_run(directory):

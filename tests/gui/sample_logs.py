@@ -3,11 +3,11 @@
 from glassraft.events import decode_event
 from glassraft.gui.drawing.theme import LIGHT_THEME
 from glassraft.gui.export import svg
+from glassraft.gui.model.cluster_model import ClusterModel
+from glassraft.gui.model.event_history import EventHistory
+from glassraft.gui.playback.playback import Playback
 from glassraft.gui.scene import RenderContext, draw_panel
-from glassraft.gui.state.cluster_model import ClusterModel
-from glassraft.gui.state.event_history import EventHistory
-from glassraft.gui.state.playback import Playback
-from glassraft.gui.state.view_state import ViewState
+from glassraft.gui.view_state import ViewState
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.machine.cluster_ids import derive_log_index_to_job_id_offset
 from tests.gui.event_streams import MEMBERS, EventScript

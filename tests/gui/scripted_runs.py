@@ -3,10 +3,10 @@
 from contextlib import closing
 
 from glassraft.gui.drawing.theme import LIGHT_THEME
+from glassraft.gui.playback.playground_state import PlaygroundDisplayState
 from glassraft.gui.scene.render_context import RenderContext, WindowCapabilities
 from glassraft.gui.scene.simple.simple_view import choose_statements
-from glassraft.gui.state.playground_state import PlaygroundDisplayState
-from glassraft.gui.state.view_state import ViewState
+from glassraft.gui.view_state import ViewState
 from glassraft.playground.playground import Playground
 from tests.gui.text_fit import measure_widest_font
 

@@ -11,12 +11,12 @@ from glassraft.gui.drawing.layout import Box
 from glassraft.gui.drawing.shapes import DisplayList, TextWidthFunction
 from glassraft.gui.drawing.theme import LIGHT_THEME
 from glassraft.gui.event_sources.base import NodeConnectionStatus, RecordedEventSource
+from glassraft.gui.model.cluster_model import ClusterModel
+from glassraft.gui.model.event_history import EventHistory
+from glassraft.gui.playback.playback import Playback
 from glassraft.gui.scene import RenderContext, draw_panel
 from glassraft.gui.scene.render_context import WindowCapabilities
-from glassraft.gui.state.cluster_model import ClusterModel
-from glassraft.gui.state.event_history import EventHistory
-from glassraft.gui.state.playback import Playback
-from glassraft.gui.state.view_state import ViewState
+from glassraft.gui.view_state import ViewState
 from tests.gui.event_streams import make_batch
 
 LEADER_KILL_RECORDING = Path(__file__).with_name("leader_kill")

@@ -8,15 +8,15 @@ from glassraft.events import decode_event
 from glassraft.gui.controllers.playground import PlaygroundControls
 from glassraft.gui.drawing.shapes import Text
 from glassraft.gui.drawing.theme import LIGHT_THEME
+from glassraft.gui.model.cluster_model import ClusterModel
 from glassraft.gui.narration.explanation_popup_text import build_cluster_state
+from glassraft.gui.narration.summary import compute_quorum_status, describe_missing_voters
+from glassraft.gui.playback.playground_state import PlaygroundDisplayState
 from glassraft.gui.scene import RenderContext
 from glassraft.gui.scene.cluster_diagram import cluster_panel
 from glassraft.gui.scene.cluster_diagram.undelivered_messages import choose_timer_command
 from glassraft.gui.scene.side_tabs import node_details
-from glassraft.gui.state.cluster_model import ClusterModel
-from glassraft.gui.state.playground_state import PlaygroundDisplayState
-from glassraft.gui.state.summary import compute_quorum_status, describe_missing_voters
-from glassraft.gui.state.view_state import ViewState
+from glassraft.gui.view_state import ViewState
 from glassraft.playground.cluster_state_import import cluster_state_to_script
 from glassraft.playground.playground import Playground
 from glassraft.simulation.scenario import ScenarioError

@@ -9,11 +9,11 @@ from glassraft.gui.drawing import layout
 from glassraft.gui.drawing.shapes import DisplayList, TextWidthFunction
 from glassraft.gui.drawing.theme import FONTS, LIGHT_THEME
 from glassraft.gui.export import svg
+from glassraft.gui.playback.playground_state import PlaygroundDisplayState
 from glassraft.gui.scene import RenderContext, header
 from glassraft.gui.scene.cluster_diagram import cluster_panel, undelivered_messages
 from glassraft.gui.scene.render_context import WindowCapabilities
-from glassraft.gui.state.playground_state import PlaygroundDisplayState
-from glassraft.gui.state.view_state import ClickTarget, ViewState
+from glassraft.gui.view_state import ClickTarget, ViewState
 from glassraft.playground.playground import Playground
 from tests.support.requirements import import_tkinter_or_skip
 

@@ -11,8 +11,8 @@ from random import Random
 import pytest
 
 from glassraft.gui.drawing.theme import LIGHT_THEME
+from glassraft.gui.narration.summary import describe_cluster
 from glassraft.gui.pages.broken_rule_comparison import BrokenRuleComparisonPage
-from glassraft.gui.state.summary import describe_cluster
 from glassraft.gui.surface import KeyPressed, WindowRequest
 from glassraft.gui.windows.lesson import SimulatedLessonWindow
 from glassraft.gui.windows.page_window import PageWindow

@@ -7,9 +7,9 @@ import pytest
 from glassraft.gui.controllers.node_and_network_actions import RESTART_NODE_ACTION
 from glassraft.gui.controllers.node_processes import NodeProcessControls
 from glassraft.gui.event_sources.live_cluster import LiveClusterEventSource
+from glassraft.gui.narration.unaccepted_requests import RequestUnaccepted
 from glassraft.gui.scene.cluster_diagram.cluster_panel import node_caption_text
 from glassraft.gui.scene.simple.simple_view import choose_statements
-from glassraft.gui.state.user_requests import RequestUnaccepted
 from glassraft.gui.windows.main import MainWindow
 from tests.gui.recorded_runs import load_run
 from tests.support.live_cluster import eventually

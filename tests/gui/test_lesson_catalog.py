@@ -16,7 +16,7 @@ from glassraft.gui.lesson_catalog import (
     read_chapters,
     read_lessons,
 )
-from glassraft.gui.state.cluster_model import ClusterModel
+from glassraft.gui.model.cluster_model import ClusterModel
 from glassraft.simulation.scenario import Scenario, run_transcript, split_by_cluster
 from tests.support.scripts import ROOT
 

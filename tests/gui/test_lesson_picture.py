@@ -7,12 +7,12 @@ import pytest
 from glassraft.gui.drawing import layout
 from glassraft.gui.drawing.theme import LIGHT_THEME
 from glassraft.gui.export import svg
+from glassraft.gui.playback.playground_state import PlaygroundDisplayState
 from glassraft.gui.scene import RenderContext, draw_panel
 from glassraft.gui.scene.client_requests import find_client_requests, find_job_names
 from glassraft.gui.scene.lessons.lesson_queue_facts import find_queue_copies
 from glassraft.gui.scene.render_context import WindowCapabilities
-from glassraft.gui.state.playground_state import PlaygroundDisplayState
-from glassraft.gui.state.view_state import ViewState
+from glassraft.gui.view_state import ViewState
 from glassraft.learning.lesson import parse_lesson_part
 from glassraft.learning.playground_runner import PlaygroundLessonRunner
 from glassraft.playground.playground import Playground

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from glassraft.gui.state.lesson_text import describe_lesson
+from glassraft.gui.narration.lesson_text import describe_lesson
 from glassraft.gui.windows.lesson import SimulatedLessonWindow
 from glassraft.learning.course import read_lesson_parts
 from glassraft.learning.lesson import parse_lesson_part

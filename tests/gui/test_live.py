@@ -11,7 +11,7 @@ import pytest
 from glassraft import JobQueue
 from glassraft.events import read_node
 from glassraft.gui.event_sources.live_cluster import LiveClusterEventSource
-from glassraft.gui.state.cluster_model import ClusterModel
+from glassraft.gui.model.cluster_model import ClusterModel
 from glassraft.rpc.leader_client import LeaderClient
 from glassraft.supervisor import Supervisor, fetch_node_status
 from glassraft.supervisor.admin_client import remove_server, transfer_leadership

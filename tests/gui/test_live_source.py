@@ -19,7 +19,7 @@ from glassraft.events import Event
 from glassraft.events.reader import read_events_after_seq
 from glassraft.gui.event_sources import live_cluster
 from glassraft.gui.event_sources.live_cluster import LiveClusterEventSource
-from glassraft.gui.state.cluster_model import ClusterModel
+from glassraft.gui.model.cluster_model import ClusterModel
 from glassraft.rpc import sockets
 from glassraft.rpc.server import RpcServer
 from glassraft.rpc.xmlrpc_faults import Fault

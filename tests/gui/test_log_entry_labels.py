@@ -10,7 +10,7 @@ from glassraft.gui.event_sources.base import EntrySummary, JobQueueOverview
 from glassraft.gui.export import svg
 from glassraft.gui.pages.glossary import GLOSSARY_PATH, read_glossary
 from glassraft.gui.scene import RenderContext, draw_panel
-from glassraft.gui.state.view_state import ViewState
+from glassraft.gui.view_state import ViewState
 from glassraft.jobqueue.machine.state_machine import COMMAND_HANDLERS
 from glassraft.narration.node_and_job_wording import shorten_job_id
 from tests.gui.event_streams import EventScript

@@ -24,11 +24,11 @@ from glassraft.gui.event_sources.adaptive_poll_rate import (
 )
 from glassraft.gui.event_sources.live_cluster import LiveClusterEventSource
 from glassraft.gui.event_sources.routine_batches import RoutineBatch, are_routine, make_routine_batch
+from glassraft.gui.model import event_history
+from glassraft.gui.model.cluster_model import ClusterModel
+from glassraft.gui.model.event_history import EventHistory
+from glassraft.gui.playback.playback import Playback
 from glassraft.gui.scene.history.playback_controls import SLOW_POLLING_NOTICE
-from glassraft.gui.state import event_history
-from glassraft.gui.state.cluster_model import ClusterModel
-from glassraft.gui.state.event_history import EventHistory
-from glassraft.gui.state.playback import Playback
 from glassraft.simulation.scenario import Scenario, run_transcript, split_by_cluster
 from glassraft.simulation.single_run import simulate
 from glassraft.simulation.world import event_recording

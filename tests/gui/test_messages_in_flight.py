@@ -4,8 +4,8 @@ import pytest
 
 from glassraft.events.network_fault_types import LinkFault
 from glassraft.gui.event_sources.base import NodeConnectionStatus
+from glassraft.gui.model.cluster_model import ClusterModel
 from glassraft.gui.narration.explanation_popup_text import build_cluster_state
-from glassraft.gui.state.cluster_model import ClusterModel
 from glassraft.playground.cluster_state_import import cluster_state_to_script
 from tests.gui.event_streams import EventScript, make_batch
 

@@ -5,10 +5,10 @@ import pytest
 from glassraft.events import decode_event
 from glassraft.gui.drawing import layout
 from glassraft.gui.drawing.theme import LIGHT_THEME
+from glassraft.gui.model.cluster_model import ClusterModel
 from glassraft.gui.scene import RenderContext
 from glassraft.gui.scene.simple import queue_panel
-from glassraft.gui.state.cluster_model import ClusterModel
-from glassraft.gui.state.view_state import ViewState
+from glassraft.gui.view_state import ViewState
 from tests.gui.cluster_models import build_model
 from tests.gui.drawn_state import shapes_by_key
 from tests.gui.event_streams import EventScript

@@ -8,11 +8,11 @@ import pytest
 from glassraft.gui.drawing.shapes import Circle, Text
 from glassraft.gui.drawing.theme import LIGHT_THEME
 from glassraft.gui.narration.raft_rule_source_lookup import find_function_source
+from glassraft.gui.playback.playground_state import PlaygroundDisplayState
 from glassraft.gui.scene import RenderContext
 from glassraft.gui.scene.side_tabs import raft_rules_tab as page
 from glassraft.gui.scene.side_tabs.raft_rules_tab import FIGURE_2_RULES
-from glassraft.gui.state.playground_state import PlaygroundDisplayState
-from glassraft.gui.state.view_state import ViewState
+from glassraft.gui.view_state import ViewState
 from glassraft.playground.playground import Playground
 
 

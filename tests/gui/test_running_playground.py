@@ -5,7 +5,7 @@ from contextlib import closing
 
 import pytest
 
-from glassraft.gui.state import playground_state
+from glassraft.gui.playback import playground_state
 from glassraft.gui.windows import frame_loop
 from glassraft.gui.windows.playground import PlaygroundWindow
 from glassraft.playground.playground import Playground

@@ -11,6 +11,7 @@ from glassraft.gui.drawing import layout
 from glassraft.gui.drawing.shapes import Arc, Circle, DisplayList, Line, Polygon, Rect, Text, truncate_text
 from glassraft.gui.drawing.theme import DARK_THEME, FONTS, GREYSCALE_PRINT_THEME, LIGHT_THEME, blend_colours
 from glassraft.gui.event_sources.base import NodeConnectionStatus
+from glassraft.gui.model.cluster_model import ClusterModel
 from glassraft.gui.scene import DRAW_FUNCTIONS_BY_PANEL, RenderContext
 from glassraft.gui.scene.client_requests import find_client_requests
 from glassraft.gui.scene.cluster_diagram import moving_messages
@@ -19,8 +20,7 @@ from glassraft.gui.scene.history.history_tree import make_history_step_label
 from glassraft.gui.scene.history.timeline import round_axis_tick_interval
 from glassraft.gui.scene.render_context import WindowCapabilities
 from glassraft.gui.scene.side_tabs import node_details
-from glassraft.gui.state.cluster_model import ClusterModel
-from glassraft.gui.state.view_state import DEFAULT_TABS, LogViewport, ViewState
+from glassraft.gui.view_state import DEFAULT_TABS, LogViewport, ViewState
 from glassraft.playground.history_tree import HistoryStep
 from glassraft.playground.playground import Playground
 from tests.gui.event_streams import MEMBERS, EventScript, build_sample_run, make_batch

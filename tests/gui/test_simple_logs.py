@@ -8,7 +8,7 @@ from glassraft.gui.drawing.theme import FONTS, LIGHT_THEME
 from glassraft.gui.scene import RenderContext, draw_panel
 from glassraft.gui.scene.log_grid.visible_logs import GAP_WIDTH
 from glassraft.gui.scene.simple import simple_view
-from glassraft.gui.state.view_state import ViewState
+from glassraft.gui.view_state import ViewState
 from tests.gui.event_streams import MEMBERS, EventScript
 from tests.gui.sample_logs import CLUSTER_ID, RunningJob, job_id, load
 from tests.gui.simulated_viewing import SLOW_RECORDING, watch_submission

@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from glassraft.gui.event_sources.base import RecordedEventSource
-from glassraft.gui.state.cluster_model import ClusterModel
+from glassraft.gui.model.cluster_model import ClusterModel
 from glassraft.simulation.scenario import Scenario, run_transcript
 
 

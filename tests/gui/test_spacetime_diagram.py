@@ -7,13 +7,13 @@ import pytest
 from glassraft.events import Event, decode_event
 from glassraft.gui.drawing.shapes import DisplayList, Line, Text
 from glassraft.gui.drawing.theme import LIGHT_THEME
+from glassraft.gui.model.causality import build_message_arrows, causal_past
+from glassraft.gui.model.cluster_model import ClusterModel
+from glassraft.gui.model.event_history import EventHistory, TimestampedHistoryRecord
+from glassraft.gui.playback.playback import Playback
 from glassraft.gui.scene import DRAW_FUNCTIONS_BY_PANEL, RenderContext
 from glassraft.gui.scene.render_context import WindowCapabilities
-from glassraft.gui.state.causality import build_message_arrows, causal_past
-from glassraft.gui.state.cluster_model import ClusterModel
-from glassraft.gui.state.event_history import EventHistory, TimestampedHistoryRecord
-from glassraft.gui.state.playback import Playback
-from glassraft.gui.state.view_state import ViewState
+from glassraft.gui.view_state import ViewState
 from tests.gui.conftest import OpenWindow
 from tests.gui.drivers import panel_texts
 from tests.gui.event_streams import MEMBERS, EventScript, FakeClusterSource

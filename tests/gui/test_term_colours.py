@@ -6,10 +6,10 @@ import pytest
 
 from glassraft.gui.drawing.theme import LIGHT_THEME, TERM_COLOURS, TERM_HUES, find_palette_index
 from glassraft.gui.export.svg import measure_text
+from glassraft.gui.playback.playground_state import PlaygroundDisplayState
 from glassraft.gui.scene import RenderContext, draw_panel
 from glassraft.gui.scene.cluster_diagram.cluster_panel import CANDIDATE_FILL_OPACITY
-from glassraft.gui.state.playground_state import PlaygroundDisplayState
-from glassraft.gui.state.view_state import ViewState
+from glassraft.gui.view_state import ViewState
 from glassraft.playground.playground import Playground
 from tests.gui.drawn_state import shapes_by_key
 

@@ -17,8 +17,8 @@ import visualizer
 from glassraft.gui.drawing import layout
 from glassraft.gui.drawing.shapes import DisplayList, Text
 from glassraft.gui.drawing.theme import DARK_THEME, LIGHT_THEME, blend_colours
-from glassraft.gui.state.view_state import DEFAULT_TABS
 from glassraft.gui.surface import PointerPressed, PointerReleased
+from glassraft.gui.view_state import DEFAULT_TABS
 from glassraft.gui.windows.course import CourseWindow
 from glassraft.gui.windows.main import MainWindow
 from glassraft.learning.progress import LearnerProgress

@@ -1,6 +1,6 @@
 """A function that builds the playground's model for a lab solution."""
 
-from glassraft.gui.state.playground_state import PlaygroundDisplayState
+from glassraft.gui.playback.playground_state import PlaygroundDisplayState
 
 
 def model_of(playground):

@@ -14,13 +14,13 @@ from glassraft.gui.drawing import layout
 from glassraft.gui.drawing.shapes import Text
 from glassraft.gui.drawing.theme import LIGHT_THEME
 from glassraft.gui.export.svg import measure_text
+from glassraft.gui.model.cluster_model import ClusterModel
+from glassraft.gui.model.event_history import EventHistory
 from glassraft.gui.narration import explanation_popup_text as cards
+from glassraft.gui.playback.playback import Playback
 from glassraft.gui.scene import RenderContext, draw_panel
 from glassraft.gui.scene.overlays import verdict_banner
-from glassraft.gui.state.cluster_model import ClusterModel
-from glassraft.gui.state.event_history import EventHistory
-from glassraft.gui.state.playback import Playback
-from glassraft.gui.state.view_state import DEFAULT_TABS, ViewState
+from glassraft.gui.view_state import DEFAULT_TABS, ViewState
 from glassraft.lab.cli import main
 from glassraft.lab.commands.playground import create_playground
 from glassraft.lab.grader import record

@@ -7,11 +7,11 @@ import pytest
 from glassraft.gui.drawing import layout
 from glassraft.gui.drawing.theme import LIGHT_THEME
 from glassraft.gui.export import svg
+from glassraft.gui.model.cluster_model import ClusterModel
+from glassraft.gui.narration.lesson_text import describe_lesson
 from glassraft.gui.scene import RenderContext
 from glassraft.gui.scene.lessons import lesson
-from glassraft.gui.state.cluster_model import ClusterModel
-from glassraft.gui.state.lesson_text import describe_lesson
-from glassraft.gui.state.view_state import ViewState
+from glassraft.gui.view_state import ViewState
 from glassraft.gui.windows.real_cluster_lesson import TIMELINE_PANEL_HEIGHT
 from glassraft.learning.course import LESSON_SUBDIRS, QUIZ_SUBDIR, REAL_CLUSTER_LESSONS_SUBDIR, read_lesson_parts
 from glassraft.learning.lesson_runner_base import LessonRunner

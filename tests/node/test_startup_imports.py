@@ -32,7 +32,15 @@ UNUSED_BY_SCRIPT = {
         "glassraft.narration.narrator",
         "glassraft.supervisor",
     ),
-    "cluster": ("visualizer", "glassraft.gui.scene", "glassraft.gui.state", "glassraft.storage.queue_store"),
+    "cluster": (
+        "visualizer",
+        "glassraft.gui.model",
+        "glassraft.gui.narration",
+        "glassraft.gui.playback",
+        "glassraft.gui.scene",
+        "glassraft.gui.statements",
+        "glassraft.storage.queue_store",
+    ),
 }
 
 

@@ -5,8 +5,8 @@ from pathlib import Path
 
 import visualizer
 from glassraft.events import read_all
+from glassraft.gui.playback.playground_state import PlaygroundDisplayState
 from glassraft.gui.scene.client_requests import find_client_requests
-from glassraft.gui.state.playground_state import PlaygroundDisplayState
 from glassraft.playground.playground import Playground
 
 SCRIPT = """

@@ -10,7 +10,7 @@ import pytest
 
 from glassraft.gui.drawing.shapes import Text
 from glassraft.gui.drawing.theme import LIGHT_THEME
-from glassraft.gui.state.skipped_events import EventsSkipped
+from glassraft.gui.statements.skip_statements import EventsSkipped
 from glassraft.site.app import landing_window
 from glassraft.site.app.landing_cluster import MAX_PENDING_SUBMISSIONS, MAX_STEP_S, SelfRunningCluster
 from glassraft.site.app.landing_window import LandingWindow

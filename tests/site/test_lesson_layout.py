@@ -15,8 +15,8 @@ import pytest
 
 from glassraft.gui.drawing.shapes import Text
 from glassraft.gui.drawing.theme import FONTS
+from glassraft.gui.narration.lesson_text import describe_lesson
 from glassraft.gui.scene.lessons import lesson
-from glassraft.gui.state.lesson_text import describe_lesson
 from glassraft.site.app import surface
 from tests.gui.text_fit import find_text_problems, measure_widest_font
 from tests.site.browsing import REPLACE_PYTHON

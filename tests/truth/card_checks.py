@@ -10,12 +10,11 @@ from operator import attrgetter
 from random import Random
 
 from glassraft.gui.drawing.shapes import DisplayList, Text
+from glassraft.gui.model.recent_jobs import MAX_RECENT_JOBS
+from glassraft.gui.narration.job_cards import JobCard, JobCount, format_duration
+from glassraft.gui.playback.playback import Playback
 from glassraft.gui.scene.side_tabs import jobs_tab
 from glassraft.gui.scene.simple import queue_panel
-from glassraft.gui.state.job_cards import JobCard, JobCount
-from glassraft.gui.state.metrics import format_duration
-from glassraft.gui.state.playback import Playback
-from glassraft.gui.state.recent_jobs import MAX_RECENT_JOBS
 from glassraft.jobqueue.ids import IDS_PER_LOG_ENTRY, parse_job_id
 from glassraft.jobqueue.states import FINISHED_STATES
 from tests.truth.registry import check, checks, each_frame

@@ -2,7 +2,7 @@
 
 import re
 
-from glassraft.gui.state.fault_statements import DamageInjected
+from glassraft.gui.statements.fault_statements import DamageInjected
 from glassraft.narration.node_records import DamageFound, NodeStopped, RepairProgressed, WarningChanged
 from tests.truth.registry import checks
 from tests.truth.state import TrueDisk, Truth

@@ -5,8 +5,8 @@ from dataclasses import replace
 from statistics import median_high
 
 from glassraft.events import INVARIANTS
+from glassraft.gui.model.metrics import JOB_RATE_WINDOW_S, MAX_LATENCY_SAMPLES
 from glassraft.gui.scene import header
-from glassraft.gui.state.metrics import JOB_RATE_WINDOW_S, MAX_LATENCY_SAMPLES
 from glassraft.jobqueue.states import FINISHED_STATES
 from tests.truth.card_checks import read_texts
 from tests.truth.leadership_checks import is_any_node_unknown, list_groups, word_faults

@@ -2,7 +2,7 @@
 
 from itertools import pairwise
 
-from glassraft.gui.state.fault_statements import ClusterMovedOn
+from glassraft.gui.statements.fault_statements import ClusterMovedOn
 from glassraft.narration.network_fault_text import SlowReplicationEnded
 from tests.truth.registry import check, checks, each_frame
 from tests.truth.state import Truth

@@ -3,9 +3,9 @@
 from collections.abc import Iterable
 from itertools import pairwise
 
-from glassraft.gui.state import leadership_statements as leadership
-from glassraft.gui.state.fault_statements import ConnectionChanged, ProcessEnded
-from glassraft.gui.state.leader_changes import LeaderDisrupted, LeaderSteppedDown, VotesDeniedForLog
+from glassraft.gui.statements import leadership_statements as leadership
+from glassraft.gui.statements.fault_statements import ConnectionChanged, ProcessEnded
+from glassraft.gui.statements.leader_change_statements import LeaderDisrupted, LeaderSteppedDown, VotesDeniedForLog
 from glassraft.narration.node_and_job_wording import format_nodes
 from glassraft.raft.messages import RequestVoteReply
 from glassraft.util.plurals import format_count, format_list

@@ -7,8 +7,8 @@ from tempfile import TemporaryDirectory
 
 import pytest
 
+from glassraft.gui.model.replication_progress import find_confirmed_copies
 from glassraft.gui.scene.simple.simple_view import choose_statements
-from glassraft.gui.state.replication_progress import find_confirmed_copies
 from tests.truth import activity
 from tests.truth.recording import Recorder
 from tests.truth.runs import check_frame, check_logs

@@ -2,7 +2,7 @@
 
 import re
 
-from glassraft.gui.state.fault_statements import ConnectionChanged
+from glassraft.gui.statements.fault_statements import ConnectionChanged
 from glassraft.narration.log_narrator import LogLine
 from glassraft.narration.narrator import EventSentence
 from glassraft.narration.node_log_line import Line, format_line

@@ -2,7 +2,7 @@
 
 from itertools import pairwise
 
-from glassraft.gui.state.configurations import (
+from glassraft.gui.narration.configurations import (
     ConfigurationChange,
     VotersInUse,
     describe_missing_vote,

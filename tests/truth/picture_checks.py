@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from glassraft.gui.drawing.shapes import wrap_text
 from glassraft.gui.scene.cluster_diagram import partition_sides
 from glassraft.gui.scene.simple import simple_view
-from glassraft.gui.state.event_ranking import shorten
+from glassraft.gui.statements.event_ranking import shorten
 from tests.truth.registry import check_drawn, each_frame
 from tests.truth.state import Truth
 

@@ -2,8 +2,8 @@
 
 from itertools import pairwise
 
-from glassraft.gui.state import replication_statements as replication
-from glassraft.gui.state.replication_rounds import CROWDED_INTERVAL_S, MAX_ROUNDS_PER_INTERVAL
+from glassraft.gui.model.replication_rounds import CROWDED_INTERVAL_S, MAX_ROUNDS_PER_INTERVAL
+from glassraft.gui.statements import replication_statements as replication
 from glassraft.narration.node_and_job_wording import format_entry_range, format_nodes
 from tests.truth.leadership_checks import list_leaders
 from tests.truth.registry import checks

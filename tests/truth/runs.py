@@ -8,8 +8,8 @@ from tempfile import TemporaryDirectory
 import pytest
 
 from glassraft.gui.event_sources.base import RecordedEventSource
+from glassraft.gui.model.cluster_model import ClusterModel
 from glassraft.gui.scene import RenderContext
-from glassraft.gui.state.cluster_model import ClusterModel
 from glassraft.narration.log_filter import LogFilter
 from glassraft.narration.log_narrator import LogNarrator
 from tests.truth.recording import Recorder

@@ -10,11 +10,11 @@ import pytest
 from glassraft.events.network_fault_types import MAX_HOLD_S
 from glassraft.gui.drawing.theme import LIGHT_THEME
 from glassraft.gui.export.svg import measure_text
+from glassraft.gui.narration.unaccepted_requests import RequestUnaccepted
+from glassraft.gui.playback.playground_state import PlaygroundDisplayState
 from glassraft.gui.scene.render_context import RenderContext, WindowCapabilities
 from glassraft.gui.scene.simple.hints import Action
-from glassraft.gui.state.playground_state import PlaygroundDisplayState
-from glassraft.gui.state.user_requests import RequestUnaccepted
-from glassraft.gui.state.view_state import ViewState
+from glassraft.gui.view_state import ViewState
 from glassraft.jobqueue.commands import commands
 from glassraft.playground.playground import Playground
 from tests.truth.header_checks import check_header

@@ -1,6 +1,6 @@
 """Checks of the banner that reports what a picture has skipped, and that slow replication needs none."""
 
-from glassraft.gui.state.skipped_events import EventsSkipped
+from glassraft.gui.statements.skip_statements import EventsSkipped
 from tests.truth.registry import check, checks, each_frame
 from tests.truth.state import Truth
 

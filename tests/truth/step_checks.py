@@ -1,7 +1,7 @@
 """Checks of the list of a submission's steps."""
 
-from glassraft.gui.state import submission_steps as steps
-from glassraft.gui.state.user_requests import RequestUnaccepted
+from glassraft.gui.narration import submission_steps as steps
+from glassraft.gui.narration.unaccepted_requests import RequestUnaccepted
 from glassraft.replica.loop_inputs import CommandApplied
 from tests.truth.registry import checks
 from tests.truth.state import TrueEntry, TrueNode, TrueRequest, Truth

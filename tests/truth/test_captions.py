@@ -6,9 +6,9 @@ import pytest
 
 from glassraft.gui.drawing.theme import LIGHT_THEME
 from glassraft.gui.export.svg import measure_text
+from glassraft.gui.playback.playground_state import PlaygroundDisplayState
 from glassraft.gui.scene import RenderContext
-from glassraft.gui.state.playground_state import PlaygroundDisplayState
-from glassraft.gui.state.view_state import ViewState
+from glassraft.gui.view_state import ViewState
 from glassraft.playground.playground import Playground
 from tests.truth.cluster_panel_checks import check_captions_and_fault_summary
 from tests.truth.recording import Recorder

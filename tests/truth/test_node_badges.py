@@ -10,11 +10,11 @@ import pytest
 from glassraft.gui.drawing.shapes import Arc, Text
 from glassraft.gui.drawing.theme import LIGHT_THEME
 from glassraft.gui.export.svg import measure_text
+from glassraft.gui.playback.playground_state import PlaygroundDisplayState
 from glassraft.gui.scene import RenderContext, header
 from glassraft.gui.scene.cluster_diagram import cluster_panel
 from glassraft.gui.scene.log_grid import log_panel
-from glassraft.gui.state.playground_state import PlaygroundDisplayState
-from glassraft.gui.state.view_state import ViewState
+from glassraft.gui.view_state import ViewState
 from glassraft.learning.course import read_lessons_by_id
 from glassraft.learning.playground_runner import PlaygroundLessonRunner
 from glassraft.learning.search import LessonIndex

@@ -9,7 +9,7 @@ from functools import cache
 import pytest
 
 from glassraft.events import EventRecord, records
-from glassraft.gui.state.playground_state import PlaygroundDisplayState
+from glassraft.gui.playback.playground_state import PlaygroundDisplayState
 from glassraft.narration.node_log_statements import CustomCommandApplied
 from glassraft.narration.node_records import StartFailed
 from glassraft.narration.replication_records import NoQuorumReturned

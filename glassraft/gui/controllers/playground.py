@@ -15,7 +15,7 @@ from glassraft.gui.controllers.base import (
     NodeOperation,
 )
 from glassraft.gui.controllers.node_and_network_actions import UserActionRunner
-from glassraft.gui.state.cluster_model import ClusterModel
+from glassraft.gui.model.cluster_model import ClusterModel
 from glassraft.playground.history_tree import HistoryStep
 from glassraft.playground.playground import Playground
 

@@ -6,7 +6,7 @@ as for the user's own actions.
 
 from typing import Final
 
-from glassraft.gui.state.cluster_model import ClusterModel
+from glassraft.gui.model.cluster_model import ClusterModel
 from glassraft.playground.history_tree import HistoryStep
 
 WORKER_NAME: Final = "worker"

@@ -14,14 +14,14 @@ from glassraft.gui.drawing.shapes import DisplayList, TextWidthFunction
 from glassraft.gui.drawing.theme import LIGHT_THEME, Theme
 from glassraft.gui.event_sources.base import INCOMPLETE_RUN_LABEL_SUFFIX, RecordedEventSource
 from glassraft.gui.export import png, svg
+from glassraft.gui.model.cluster_model import ClusterModel
+from glassraft.gui.model.event_history import EventHistory
+from glassraft.gui.model.message_animation import NO_MESSAGE_FATES, find_message_fates
+from glassraft.gui.playback.playback import Playback
 from glassraft.gui.scene import RenderContext, draw_panel
 from glassraft.gui.scene.overlays import verdict_banner
 from glassraft.gui.scene.render_context import WindowCapabilities
-from glassraft.gui.state.cluster_model import ClusterModel
-from glassraft.gui.state.event_history import EventHistory
-from glassraft.gui.state.message_animation import NO_MESSAGE_FATES, find_message_fates
-from glassraft.gui.state.playback import Playback
-from glassraft.gui.state.view_state import TabName, ViewState
+from glassraft.gui.view_state import TabName, ViewState
 
 SEEK_TOLERANCE_S: Final = 0.001
 """Seconds by which a screenshot's time may lie outside the recording, since users see rounded times."""

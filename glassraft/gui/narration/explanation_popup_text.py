@@ -26,8 +26,8 @@ from glassraft.explain import (
 )
 from glassraft.explain.node_id_formatting import format_node_list
 from glassraft.explain.observations import observe_message
-from glassraft.gui.state.cluster_model import ClusterModel
-from glassraft.gui.state.metrics import format_duration
+from glassraft.gui.model.cluster_model import ClusterModel
+from glassraft.gui.narration.job_cards import format_duration
 from glassraft.jobqueue.states import READY, SCHEDULED, STATE_DESCRIPTIONS, WAITING
 
 ButtonLabelAndCallback = tuple[str, Callable[[], None]]

@@ -13,6 +13,8 @@ from glassraft.gui.drawing.layout import (
     min_logs_height,
 )
 from glassraft.gui.drawing.shapes import Circle, DisplayList, Rect, Shape, Text, ZOrder, move_display_list
+from glassraft.gui.model.cluster_model import ClusterModel
+from glassraft.gui.narration.lesson_text import LessonText
 from glassraft.gui.pages.home import PageNavigator
 from glassraft.gui.pages.shared_page_drawing import (
     PageRenderContext,
@@ -21,13 +23,11 @@ from glassraft.gui.pages.shared_page_drawing import (
     draw_paragraph,
     paragraph_height,
 )
+from glassraft.gui.playback.playground_state import PlaygroundDisplayState
 from glassraft.gui.scene import RenderContext, draw_panel
 from glassraft.gui.scene.lessons.lesson import PADDING, draw_lesson_text
 from glassraft.gui.scene.render_context import WindowCapabilities
-from glassraft.gui.state.cluster_model import ClusterModel
-from glassraft.gui.state.lesson_text import LessonText
-from glassraft.gui.state.playground_state import PlaygroundDisplayState
-from glassraft.gui.state.view_state import ClickTarget, ViewState
+from glassraft.gui.view_state import ClickTarget, ViewState
 from glassraft.learning import ui_strings
 from glassraft.learning.broken_rule_comparison import BrokenRuleComparison
 from glassraft.learning.broken_rule_lessons import BrokenRuleLesson

@@ -7,7 +7,7 @@ from glassraft.gui.drawing.layout import Box
 from glassraft.gui.drawing.shapes import ClickableArea, DisplayList, Line, Rect, Shape, Text, ZOrder
 from glassraft.gui.pages.home import PageNavigator, StaticPage
 from glassraft.gui.pages.shared_page_drawing import PAGE_MARGIN, PageRenderContext, draw_page_header, draw_paragraph
-from glassraft.gui.state.view_state import ClickTarget
+from glassraft.gui.view_state import ClickTarget
 from glassraft.learning import ui_strings
 
 ROW_HEIGHT: Final = 32.0

@@ -29,7 +29,7 @@ from glassraft.gui.pages.shared_page_drawing import (
 from glassraft.gui.scene import glyphs
 from glassraft.gui.scene.buttons import draw_button
 from glassraft.gui.scene.side_tabs.figure_2_rules import FIGURE_2_RULES
-from glassraft.gui.state.view_state import ClickTarget
+from glassraft.gui.view_state import ClickTarget
 from glassraft.learning import ui_strings
 from glassraft.learning.broken_rule_lessons import BrokenRuleLesson
 from glassraft.learning.course import CHALLENGE_LESSON_FILE_STEM, Chapter, Lesson

@@ -15,7 +15,7 @@ from glassraft.gui.pages.shared_page_drawing import (
     draw_page_header,
     draw_search_field,
 )
-from glassraft.gui.state.view_state import ClickTarget
+from glassraft.gui.view_state import ClickTarget
 from glassraft.learning import ui_strings
 from glassraft.learning.course import Lesson
 from glassraft.learning.search import LessonIndex, LessonMatch

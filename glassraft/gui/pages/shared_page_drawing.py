@@ -16,7 +16,7 @@ from glassraft.gui.drawing.shapes import (
 )
 from glassraft.gui.drawing.theme import Theme
 from glassraft.gui.scene.buttons import draw_button
-from glassraft.gui.state.view_state import ClickTarget
+from glassraft.gui.view_state import ClickTarget
 from glassraft.learning import ui_strings
 from glassraft.learning.translations import ENGLISH_TRANSLATOR, Translator
 

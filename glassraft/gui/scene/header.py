@@ -9,15 +9,15 @@ from glassraft.events import INVARIANTS
 from glassraft.gui.drawing.layout import COLUMN_MARGIN, NARROW_PANEL_WIDTH, Box
 from glassraft.gui.drawing.shapes import ClickableArea, DisplayList, Polygon, Rect, Shape, Text, ZOrder
 from glassraft.gui.drawing.theme import blend_colours
+from glassraft.gui.narration.summary import compute_quorum_status, describe_missing_voters, summarise
 from glassraft.gui.scene import glyphs
 from glassraft.gui.scene.buttons import draw_button
 from glassraft.gui.scene.history import playback_controls
 from glassraft.gui.scene.overlays import verdict_banner
 from glassraft.gui.scene.render_context import RenderContext
 from glassraft.gui.scene.side_tabs.jobs_tab import format_rate
-from glassraft.gui.state.leadership_statements import NodesAwaited
-from glassraft.gui.state.summary import compute_quorum_status, describe_missing_voters, summarise
-from glassraft.gui.state.view_state import ClickTarget
+from glassraft.gui.statements.leadership_statements import NodesAwaited
+from glassraft.gui.view_state import ClickTarget
 
 HEADER_CENTRE_Y = 29.0
 BUTTON_PADDING = 12.0

@@ -7,15 +7,15 @@ from typing import TYPE_CHECKING, Final
 
 from glassraft.gui.drawing.shapes import TextWidthFunction, truncate_text
 from glassraft.gui.drawing.theme import Theme
-from glassraft.gui.state.cluster_model import ClusterModel
-from glassraft.gui.state.past_statements import PastEvent
-from glassraft.gui.state.playback import Playback
-from glassraft.gui.state.view_state import OptionalPart, ViewState
+from glassraft.gui.model.cluster_model import ClusterModel
+from glassraft.gui.playback.playback import Playback
+from glassraft.gui.statements.past_statements import PastEvent
+from glassraft.gui.view_state import OptionalPart, ViewState
 from glassraft.narration.narrator import EventSentence
 
 if TYPE_CHECKING:
     from glassraft.explain import MajorityOverlap, PeerKnowledge
-    from glassraft.gui.state.playground_state import SimulationClock
+    from glassraft.gui.playback.playground_state import SimulationClock
     from glassraft.learning.lesson_runner_base import LessonRunner
     from glassraft.playground.history_tree import HistoryStep
     from glassraft.simulation.scenario.interpreter import LessonPicture

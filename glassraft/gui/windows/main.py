@@ -20,10 +20,13 @@ from glassraft.gui.controllers.key_bindings import (
 from glassraft.gui.controllers.node_and_network_actions import KILL_NODE_ACTION, RESTART_NODE_ACTION, RESUME_NODE_ACTION
 from glassraft.gui.drawing.layout import MIN_SIMPLE_WINDOW_SIZE, MIN_WINDOW_SIZE, Box, layout_node_ring, simplify_layout
 from glassraft.gui.drawing.shapes import DisplayList, TextWidthFunction
+from glassraft.gui.model.cluster_model import ClusterModel
+from glassraft.gui.model.event_history import position_after_time
 from glassraft.gui.narration import explanation_popup_text
 from glassraft.gui.narration.explanation_popup_text import ButtonLabelAndCallback
 from glassraft.gui.narration.message_text import make_message_card
 from glassraft.gui.narration.raft_rule_source_lookup import find_function_source
+from glassraft.gui.playback.playback import PLAYBACK_SPEEDS
 from glassraft.gui.scene import draw_panel
 from glassraft.gui.scene.cluster_diagram import network_links
 from glassraft.gui.scene.history import timeline
@@ -31,10 +34,6 @@ from glassraft.gui.scene.log_grid import log_panel
 from glassraft.gui.scene.overlays import popups
 from glassraft.gui.scene.side_tabs import event_list, jobs_tab, raft_rules_tab, scenario_script_tab, spacetime_diagram
 from glassraft.gui.scene.simple import events_link, simple_view
-from glassraft.gui.state.cluster_model import ClusterModel
-from glassraft.gui.state.event_history import position_after_time
-from glassraft.gui.state.playback import PLAYBACK_SPEEDS
-from glassraft.gui.state.view_state import ClickTarget
 from glassraft.gui.surface import (
     InputEvent,
     KeyPressed,
@@ -48,6 +47,7 @@ from glassraft.gui.surface import (
     Scrolled,
     WindowRequest,
 )
+from glassraft.gui.view_state import ClickTarget
 from glassraft.gui.windows.frame_loop import ClusterWindowBase
 from glassraft.gui.windows.panels import OVERLAY_PANEL
 from glassraft.learning.progress import LearnerProgress

@@ -14,8 +14,8 @@ from glassraft.gui.drawing.shapes import ClickableArea, DisplayList, Line, ZOrde
 from glassraft.gui.drawing.theme import LIGHT_THEME, Theme
 from glassraft.gui.lesson_catalog import EMPTY_WINDOW_LAUNCHERS
 from glassraft.gui.pages.shared_page_drawing import HEADER_HEIGHT, PageRenderContext
-from glassraft.gui.state.view_state import ClickTarget
 from glassraft.gui.surface import InputEvent, KeyPressed, PointerMoved, PointerPressed, Resized, Scrolled, Surface
+from glassraft.gui.view_state import ClickTarget
 from glassraft.gui.windows.base import Window
 from glassraft.gui.windows.desktop import create_desktop_surface
 from glassraft.learning.translations import ENGLISH_TRANSLATOR, Translator

@@ -12,8 +12,8 @@ from glassraft.gui.drawing.theme import Theme
 from glassraft.gui.narration.explanation_popup_text import ExplanationCard
 from glassraft.gui.scene import RenderContext, draw_panel
 from glassraft.gui.scene.overlays import events_card, explanation_card, verdict_banner
-from glassraft.gui.state.view_state import ClickTarget
 from glassraft.gui.surface import MenuItem, PointerEvent, PointerPressed, Surface
+from glassraft.gui.view_state import ClickTarget
 
 REPAINT_INTERVAL_BY_PANEL_S = {"header": 0.2, "logs": 0.1, "tabs": 0.1, "queue": 0.0, "time": 1 / 30, "cluster": 0.0}
 """Minimum seconds between repaints of each panel, unless a redraw is requested."""

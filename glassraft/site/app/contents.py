@@ -13,7 +13,7 @@ from glassraft.gui.pages.glossary import GlossaryEntry, GlossaryPage
 from glassraft.gui.pages.home import MAX_BROKEN_RAFT_RULES_SHOWN, HomePage, LessonCard
 from glassraft.gui.pages.search import SearchPage, locate_match, match_target
 from glassraft.gui.pages.teaching_plan import TeachingPlanPage
-from glassraft.gui.state.view_state import ClickTarget
+from glassraft.gui.view_state import ClickTarget
 from glassraft.gui.windows.course import CourseWindow
 from glassraft.learning import ui_strings
 from glassraft.learning.translations import Translator

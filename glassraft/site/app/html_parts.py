@@ -12,7 +12,7 @@ from functools import partial
 from typing import Final
 
 from glassraft.gui.drawing import layout
-from glassraft.gui.state.summary import describe_cluster
+from glassraft.gui.narration.summary import describe_cluster
 from glassraft.site.app.bridge import Bridge, ChangeSender, Message
 from glassraft.site.app.router import Router
 from glassraft.site.app.surface import BrowserSurface

@@ -17,11 +17,11 @@ from glassraft.gui.drawing.layout import (
 )
 from glassraft.gui.drawing.theme import Theme
 from glassraft.gui.event_sources.base import wall_clock
+from glassraft.gui.model.cluster_model import INITIAL_EVENT_BUFFERING_S
+from glassraft.gui.model.user_requests import begin_request
 from glassraft.gui.scene import RenderContext
-from glassraft.gui.state.cluster_model import INITIAL_EVENT_BUFFERING_S
-from glassraft.gui.state.user_requests import begin_request
-from glassraft.gui.state.view_state import LEGEND_PARTS
 from glassraft.gui.surface import InputEvent, KeyPressed, PointerMoved, PointerPressed, Surface
+from glassraft.gui.view_state import LEGEND_PARTS
 from glassraft.gui.windows.frame_loop import ClusterWindowBase
 from glassraft.site.app.landing_cluster import SelfRunningCluster
 from glassraft.site.app.landing_world import CLUSTER_LIFETIME_S

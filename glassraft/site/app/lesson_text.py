@@ -4,10 +4,10 @@ import re
 from typing import Final
 
 from glassraft.gui.drawing.layout import Box, is_one_column
+from glassraft.gui.narration.lesson_text import LessonText, describe_lesson
 from glassraft.gui.pages.broken_rule_comparison import BrokenRuleComparisonPage
 from glassraft.gui.pages.shared_page_drawing import HEADER_HEIGHT
 from glassraft.gui.scene.side_tabs.tabs import TAB_BAR_BOTTOM_Y
-from glassraft.gui.state.lesson_text import LessonText, describe_lesson
 from glassraft.gui.windows.course import CourseWindow
 from glassraft.gui.windows.lesson import LessonWindowBase
 from glassraft.learning import ui_strings

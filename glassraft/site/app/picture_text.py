@@ -4,11 +4,11 @@ from collections.abc import Sequence
 from itertools import groupby
 
 from glassraft.gui.drawing.shapes import Text
+from glassraft.gui.narration.configurations import find_voters_to_show
+from glassraft.gui.narration.summary import describe_cluster
 from glassraft.gui.pages.broken_rule_comparison import BrokenRuleComparisonPage
 from glassraft.gui.scene.overlays.events_card import EventsCard
 from glassraft.gui.scene.side_tabs.tabs import TAB_BAR_BOTTOM_Y
-from glassraft.gui.state.configurations import find_voters_to_show
-from glassraft.gui.state.summary import describe_cluster
 from glassraft.gui.windows.course import CourseWindow
 from glassraft.gui.windows.lesson import LessonWindowBase
 from glassraft.gui.windows.main import MainWindow

@@ -3,8 +3,8 @@
 import hashlib
 import json
 
+from glassraft.gui.model.cluster_model import ClusterModel
 from glassraft.gui.pages.broken_rule_comparison import BrokenRuleComparisonPage
-from glassraft.gui.state.cluster_model import ClusterModel
 from glassraft.gui.windows.course import CourseWindow
 from glassraft.gui.windows.lesson import SimulatedLessonWindow
 from glassraft.playground.playground import Playground

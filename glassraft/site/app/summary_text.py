@@ -3,9 +3,10 @@
 from collections.abc import Sequence
 from typing import NamedTuple
 
+from glassraft.gui.narration.job_cards import make_job_card
+from glassraft.gui.playback.skipped_events import omit_outdated_entry
 from glassraft.gui.scene import RenderContext
 from glassraft.gui.scene.simple import simple_view
-from glassraft.gui.state.job_cards import make_job_card
 
 DESCRIBED_JOBS = 3
 
@@ -26,5 +27,5 @@ def describe_summary(context: RenderContext) -> SummaryText:
     lines += [f"{card.title}: {card.state}" for card in cards]
     skipped = context.view.skipped_events
     if skipped is not None:
-        skipped = skipped.without_outdated_entry(context.model)
+        skipped = omit_outdated_entry(skipped, context.model)
     return SummaryText(context.view.notice or (skipped or headline).text, lines)

@@ -20,6 +20,15 @@ from glassraft.gui.drawing.layout import (
 )
 from glassraft.gui.drawing.shapes import Arc, Circle, ClickableArea, DisplayList, Point, Rect, Shape, Text, ZOrder
 from glassraft.gui.drawing.theme import Theme, blend_colours
+from glassraft.gui.model.replication_progress import (
+    find_confirmed_copies,
+    find_request_in_progress,
+    find_submission_in_progress,
+)
+from glassraft.gui.model.scripted_timers import ABOUT_TO_EXPIRE
+from glassraft.gui.narration.configurations import describe_missing_vote
+from glassraft.gui.narration.submission_steps import find_followed_submission
+from glassraft.gui.playback.skipped_events import omit_outdated_entry
 from glassraft.gui.scene import glyphs
 from glassraft.gui.scene.cluster_diagram import (
     cluster_banner,
@@ -34,15 +43,7 @@ from glassraft.gui.scene.cluster_diagram import (
 from glassraft.gui.scene.history.playback_controls import DISPLAY_LAG_WARNING_S
 from glassraft.gui.scene.lessons.lesson_focus import find_lesson_focus
 from glassraft.gui.scene.render_context import RenderContext
-from glassraft.gui.state.configurations import describe_missing_vote
-from glassraft.gui.state.replication_progress import (
-    find_confirmed_copies,
-    find_request_in_progress,
-    find_submission_in_progress,
-)
-from glassraft.gui.state.scripted_timers import ABOUT_TO_EXPIRE
-from glassraft.gui.state.submission_steps import find_followed_submission
-from glassraft.gui.state.view_state import OptionalPart
+from glassraft.gui.view_state import OptionalPart
 from glassraft.narration.node_and_job_wording import NODE_STATE_LABELS, REPAIR_STAGE_LABELS
 from glassraft.util.plurals import format_count
 
@@ -130,7 +131,7 @@ def _draw_title_and_footer(context: RenderContext) -> Iterator[Shape]:
 
 def _draw_footer(context: RenderContext, displaced_notice: str) -> Iterator[Shape]:
     skipped = context.view.skipped_events
-    texts = [] if skipped is None else [skipped.without_outdated_entry(context.model).text]
+    texts = [] if skipped is None else [omit_outdated_entry(skipped, context.model).text]
     if context.view.moved_on is not None:
         texts.append(context.view.moved_on.text)
     if displaced_notice:

@@ -8,10 +8,10 @@ from glassraft.gui.drawing.layout import Box, NodeRingLayout
 from glassraft.gui.drawing.popups import expand_box
 from glassraft.gui.drawing.shapes import Circle, ClickableArea, DisplayList, Line, Polygon, Shape, ZOrder
 from glassraft.gui.drawing.theme import Theme, blend_colours
+from glassraft.gui.model.message_animation import TRAVEL_FRACTION_ON_ARRIVAL, MessageAnimation
 from glassraft.gui.scene import glyphs
 from glassraft.gui.scene.cluster_diagram import network_links, node_badges, partition_sides
 from glassraft.gui.scene.render_context import RenderContext
-from glassraft.gui.state.message_animation import TRAVEL_FRACTION_ON_ARRIVAL, MessageAnimation
 
 MESSAGE_SIDE_OFFSET_PX = 8.0
 """Pixels by which messages travel to the right of the line between two nodes, to separate the directions."""

@@ -6,8 +6,8 @@ from typing import Final, NamedTuple
 from glassraft.events import records
 from glassraft.gui.drawing.layout import Box, NodeRingLayout
 from glassraft.gui.drawing.shapes import Rect, Shape, Text, ZOrder
+from glassraft.gui.narration.configurations import find_voters_to_show
 from glassraft.gui.scene.render_context import RenderContext
-from glassraft.gui.state.configurations import find_voters_to_show
 
 PADDING_PX: Final = 4.0
 MAX_WIDTH_IN_RADII: Final = 3.4

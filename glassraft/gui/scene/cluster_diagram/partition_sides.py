@@ -10,8 +10,8 @@ from glassraft.gui.drawing.layout import Box, NodeRingLayout
 from glassraft.gui.drawing.popups import expand_box
 from glassraft.gui.drawing.shapes import Point, Polygon, Rect, Shape, Text, ZOrder
 from glassraft.gui.drawing.theme import FONTS
+from glassraft.gui.model.cluster_model import ClusterModel
 from glassraft.gui.scene.render_context import RenderContext
-from glassraft.gui.state.cluster_model import ClusterModel
 
 OUTLINE_DIRECTIONS: Final = 72
 PADDING_PX: Final = 10.0

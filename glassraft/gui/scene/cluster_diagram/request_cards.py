@@ -7,11 +7,11 @@ from typing import Final, NamedTuple
 from glassraft.gui.drawing.layout import Box, NodeRingLayout
 from glassraft.gui.drawing.routes import find_point_on_route, find_route
 from glassraft.gui.drawing.shapes import Circle, Line, Rect, Shape, Text, ZOrder, wrap_text
+from glassraft.gui.model.cluster_model import ClusterModel
+from glassraft.gui.model.message_animation import MESSAGE_TRAVEL_TIME_S
+from glassraft.gui.model.replication_rounds import REQUESTS_BY_OPERATION
 from glassraft.gui.scene.client_requests import ClientRequest, find_client_requests
 from glassraft.gui.scene.render_context import RenderContext
-from glassraft.gui.state.cluster_model import ClusterModel
-from glassraft.gui.state.message_animation import MESSAGE_TRAVEL_TIME_S
-from glassraft.gui.state.replication_rounds import REQUESTS_BY_OPERATION
 from glassraft.narration.statement import Statement
 
 CARD_TOP_BY_CORNER: Final = (36.0, 62.0)

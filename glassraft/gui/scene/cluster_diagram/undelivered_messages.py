@@ -9,12 +9,12 @@ from typing import TYPE_CHECKING
 from glassraft.events import ReplayedNode, records
 from glassraft.gui.drawing.layout import Box, NodeRingLayout
 from glassraft.gui.drawing.shapes import Circle, ClickableArea, DisplayList, Shape, ZOrder
+from glassraft.gui.model.cluster_model import ClusterModel
+from glassraft.gui.model.message_animation import MESSAGE_TRAVEL_TIME_S, MessageAnimation, find_place_of_loss
 from glassraft.gui.narration.message_text import describe_message
 from glassraft.gui.scene.cluster_diagram import moving_messages
 from glassraft.gui.scene.render_context import RenderContext
-from glassraft.gui.state.cluster_model import ClusterModel
-from glassraft.gui.state.message_animation import MESSAGE_TRAVEL_TIME_S, MessageAnimation, find_place_of_loss
-from glassraft.gui.state.view_state import ClickTarget
+from glassraft.gui.view_state import ClickTarget
 
 if TYPE_CHECKING:
     from glassraft.playground.history_tree import UndeliveredMessage

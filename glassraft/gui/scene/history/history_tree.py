@@ -24,7 +24,7 @@ from glassraft.gui.drawing.shapes import (
 from glassraft.gui.scene import glyphs
 from glassraft.gui.scene.buttons import draw_button
 from glassraft.gui.scene.render_context import RenderContext
-from glassraft.gui.state.view_state import ClickTarget
+from glassraft.gui.view_state import ClickTarget
 from glassraft.playground.challenge_goals import evaluate_challenge
 from glassraft.playground.history_tree import list_branches
 

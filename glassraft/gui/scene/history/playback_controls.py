@@ -6,8 +6,8 @@ from typing import Final
 from glassraft.gui.controllers.key_bindings import BINDINGS_BY_KEY_NAME
 from glassraft.gui.drawing.layout import Box
 from glassraft.gui.drawing.shapes import Circle, ClickableArea, DisplayList, Point, Polygon, Rect, Shape, Text, ZOrder
+from glassraft.gui.playback.playback import PLAYBACK_SPEEDS
 from glassraft.gui.scene.render_context import RenderContext
-from glassraft.gui.state.playback import PLAYBACK_SPEEDS
 
 CONTROLS_CENTRE_Y: Final = 22.0
 FIRST_BUTTON_X: Final = 80.0

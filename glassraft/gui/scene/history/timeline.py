@@ -11,10 +11,10 @@ from dataclasses import dataclass
 from glassraft.gui.drawing.layout import Box, TimelineLayout, layout_timeline
 from glassraft.gui.drawing.shapes import ClickableArea, DisplayList, Line, Polygon, Rect, Shape, Text, ZOrder
 from glassraft.gui.drawing.theme import blend_colours
+from glassraft.gui.model.role_timeline import RoleSpan, RoleTimeline, TimelineMarker
 from glassraft.gui.scene import glyphs
 from glassraft.gui.scene.history import playback_controls
 from glassraft.gui.scene.render_context import RenderContext
-from glassraft.gui.state.role_timeline import RoleSpan, RoleTimeline, TimelineMarker
 
 VISIBLE_TIME_SPAN_S = 30.0
 CURRENT_TIME_X_FRACTION = 0.96

@@ -15,10 +15,10 @@ from glassraft.gui.drawing.shapes import (
     ZOrder,
     wrap_text,
 )
+from glassraft.gui.narration.lesson_text import AnswerText, LessonText, describe_lesson, final_button_label
 from glassraft.gui.scene import glyphs
 from glassraft.gui.scene.buttons import draw_button
 from glassraft.gui.scene.render_context import RenderContext
-from glassraft.gui.state.lesson_text import AnswerText, LessonText, describe_lesson, final_button_label
 from glassraft.learning import ui_strings
 
 if TYPE_CHECKING:

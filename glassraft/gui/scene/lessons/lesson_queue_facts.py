@@ -12,9 +12,9 @@ from typing import Final, Literal, NamedTuple
 
 from glassraft.events import records
 from glassraft.events.job_changes import JobChange, decode_apply
+from glassraft.gui.model.cluster_model import ClusterModel
 from glassraft.gui.scene.client_requests import ClientRequest, find_client_requests, is_request
 from glassraft.gui.scene.render_context import RenderContext
-from glassraft.gui.state.cluster_model import ClusterModel
 from glassraft.learning import ui_strings
 from glassraft.narration.statement import Statement
 from glassraft.playground.history_tree import HistoryStep

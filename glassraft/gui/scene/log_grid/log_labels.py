@@ -8,9 +8,9 @@ from glassraft.events import records
 from glassraft.events.field_types import SameTermEntryRange
 from glassraft.explain import ClusterState
 from glassraft.explain.commit import find_nodes_with_entry
+from glassraft.gui.model.entry_jobs import EntryJobs
 from glassraft.gui.scene.client_requests import find_job_names
 from glassraft.gui.scene.render_context import RenderContext
-from glassraft.gui.state.entry_jobs import EntryJobs
 from glassraft.narration.entry_names import BOOKKEEPING_NAMES_AND_MEANINGS, name_operation
 from glassraft.narration.node_and_job_wording import shorten_job_id
 from glassraft.narration.statement import Statement

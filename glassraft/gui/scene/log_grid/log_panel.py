@@ -16,6 +16,7 @@ from glassraft.gui.drawing.layout import NARROW_PANEL_WIDTH, Box
 from glassraft.gui.drawing.popups import expand_box
 from glassraft.gui.drawing.shapes import Circle, ClickableArea, DisplayList, Polygon, Rect, Shape, Text, ZOrder
 from glassraft.gui.drawing.theme import FONTS, blend_colours, make_legible
+from glassraft.gui.narration.configurations import find_configuration_change
 from glassraft.gui.scene import glyphs
 from glassraft.gui.scene.log_grid.log_cell_text import (
     MARKER_WIDTH,
@@ -28,7 +29,6 @@ from glassraft.gui.scene.log_grid.log_cell_text import (
 from glassraft.gui.scene.log_grid.log_labels import count_copies, find_scripted_names, label_entry, word_cell
 from glassraft.gui.scene.log_grid.visible_logs import COLUMN_SPACING, VisibleLogs, find_visible_logs
 from glassraft.gui.scene.render_context import RenderContext
-from glassraft.gui.state.configurations import find_configuration_change
 
 HOVER_HINTS = ("point at an entry for details, or click it for an explanation", "point at an entry, or click it")
 

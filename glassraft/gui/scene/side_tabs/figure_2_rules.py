@@ -5,7 +5,7 @@ from typing import Final, NamedTuple
 
 
 class RaftRule(NamedTuple):
-    """One rule: the heading under which it is listed, its wording, and its name in `state/rule_usage.py`."""
+    """One rule: the heading under which it is listed, its wording, and its name in `model/rule_usage.py`."""
 
     role: str
     description: str

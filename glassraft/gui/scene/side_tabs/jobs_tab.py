@@ -9,10 +9,9 @@ from collections.abc import Iterator, Sequence
 from glassraft.events.job_changes import JobState
 from glassraft.gui.drawing.layout import Box
 from glassraft.gui.drawing.shapes import ClickableArea, DisplayList, Line, Shape, Text
+from glassraft.gui.narration.job_cards import JobCard, JobCount, format_duration, make_job_card
 from glassraft.gui.scene.client_requests import ClientRequest, find_client_requests
 from glassraft.gui.scene.render_context import RenderContext
-from glassraft.gui.state.job_cards import JobCard, JobCount, make_job_card
-from glassraft.gui.state.metrics import format_duration
 from glassraft.jobqueue.states import FINISHED_STATES
 from glassraft.util.suggested_commands import format_command
 

@@ -10,9 +10,9 @@ from typing import Final, NamedTuple
 
 from glassraft.gui.drawing.layout import Box
 from glassraft.gui.drawing.shapes import Circle, ClickableArea, DisplayList, Rect, Shape, Text, ZOrder, wrap_text
+from glassraft.gui.model.rule_usage import RuleUse
 from glassraft.gui.scene.render_context import RenderContext
 from glassraft.gui.scene.side_tabs.figure_2_rules import FIGURE_2_RULES, RaftRule
-from glassraft.gui.state.rule_usage import RuleUse
 
 __all__ = ["FIGURE_2_RULES", "RaftRule", "draw", "max_scroll_rows"]
 

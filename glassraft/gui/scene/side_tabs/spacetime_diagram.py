@@ -1,6 +1,6 @@
 """The Messages tab: a space-time diagram with a line per node and an arrow from each send to its receipt.
 
-Clicking a message or a node's event highlights its causal past, which state/causality.py computes.
+Clicking a message or a node's event highlights its causal past, which model/causality.py computes.
 """
 
 import math
@@ -22,13 +22,13 @@ from glassraft.gui.drawing.shapes import (
     Text,
     ZOrder,
 )
+from glassraft.gui.model.causality import MessageArrow, build_message_arrows, causal_past
+from glassraft.gui.model.event_history import TimestampedHistoryRecord
+from glassraft.gui.model.role_timeline import RoleTimeline
 from glassraft.gui.scene import glyphs
 from glassraft.gui.scene.history.timeline import axis_ticks
 from glassraft.gui.scene.render_context import RenderContext
-from glassraft.gui.state.causality import MessageArrow, build_message_arrows, causal_past
-from glassraft.gui.state.event_history import TimestampedHistoryRecord
-from glassraft.gui.state.role_timeline import RoleTimeline
-from glassraft.gui.state.view_state import MIN_MESSAGES_TAB_SPAN_S, ClickTarget
+from glassraft.gui.view_state import MIN_MESSAGES_TAB_SPAN_S, ClickTarget
 from glassraft.narration import node_and_job_wording
 
 CONTENT_TOP_Y: Final = 44.0

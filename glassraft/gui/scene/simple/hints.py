@@ -5,10 +5,14 @@ from enum import Enum
 from typing import Final
 
 from glassraft.events import ReplayedNode
+from glassraft.gui.model.cluster_model import ClusterModel
+from glassraft.gui.model.replication_progress import find_pending_entry
+from glassraft.gui.model.submissions import Submission
+from glassraft.gui.narration.submission_steps import is_retry_expected
+from glassraft.gui.narration.summary import Summary, compute_quorum_status
 from glassraft.gui.scene.history import playback_controls
 from glassraft.gui.scene.render_context import RenderContext
-from glassraft.gui.state.cluster_model import ClusterModel
-from glassraft.gui.state.leadership_statements import (
+from glassraft.gui.statements.leadership_statements import (
     Candidates,
     LeaderOutdated,
     NodesAwaited,
@@ -16,11 +20,7 @@ from glassraft.gui.state.leadership_statements import (
     NoQuorum,
     RivalCandidate,
 )
-from glassraft.gui.state.replication_progress import find_pending_entry
-from glassraft.gui.state.replication_statements import CopiesConfirmed, SlowedOnPurpose
-from glassraft.gui.state.submission_steps import is_retry_expected
-from glassraft.gui.state.submissions import Submission
-from glassraft.gui.state.summary import Summary, compute_quorum_status
+from glassraft.gui.statements.replication_statements import CopiesConfirmed, SlowedOnPurpose
 from glassraft.narration.statement import Statement
 
 LINK_FAULT_WATCH_S: Final = 10.0
