@@ -1,9 +1,14 @@
 """Checks under Wine: a cluster in a console, the keys of a lesson, and a selection of the default tests.
 
-Arguments replace that selection, so `.ci/wine.py tests` runs all default tests except those that need Pydantic, Django
-or a web server. The script installs conda-forge's Python for Windows with micromamba, in a temporary directory, and
-uses its own ports, display and Wine prefix. It needs wine, micromamba, Xvfb and xdotool, and exits with status 0 if
-every step succeeds.
+Arguments replace that selection, so `.ci/wine.py tests` runs all default tests except those that need Django, a web
+server or Pydantic, which Wine 8 cannot load. The script installs conda-forge's Python for Windows with micromamba, in a
+temporary directory, and uses its own ports, display and Wine prefix. It needs wine, micromamba, Xvfb and xdotool, and
+exits with status 0 if every step succeeds.
+
+Two faults of Wine 8 can cause a hang. In either case, stop the script and run it again:
+
+- If the output has a failed assertion in `set_fd_events`, Wine's server has crashed. See wine_sockets.py.
+- A test's child process can miss a wake-up of asyncio. See `serialize_wakeups_under_wine` in tests/conftest.py.
 """
 
 import os
@@ -102,7 +107,8 @@ def wine_prefix(directory: Path, python_directory: Path) -> Iterator[None]:
     os.environ.update(
         WINEPREFIX=str(directory),
         WINEDEBUG="-all",
-        # Wine would offer to download the first two. Its own C runtime lacks a function that NumPy needs.
+        # Wine would offer to download the first two. Its own C runtime lacks a function that NumPy needs, so it
+        # loads the ucrtbase.dll of conda-forge's Python instead.
         WINEDLLOVERRIDES="mscoree,mshtml=;ucrtbase=n,b",
         USER=USER_NAME,
         LC_ALL="C.UTF-8",
@@ -161,7 +167,7 @@ def run_python(python: Path, checkout: Path, *arguments: str) -> None:
 
 
 def use_virtual_desktop() -> None:
-    """Let Wine itself activate windows from now on, as Windows does."""
+    """Switch to Wine's virtual desktop, because only there does it activate windows as Windows does."""
     key = r"HKCU\Software\Wine\Explorer"
     for key_name, name, value in ((key, "Desktop", "shell"), (rf"{key}\Desktops", "shell", "1366x768")):
         command = ["wine", "reg", "add", key_name, "/v", name, "/d", value, "/f"]

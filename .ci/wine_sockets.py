@@ -1,6 +1,10 @@
 """Keeps a thread from closing a socket while another thread controls it. wine.py installs this in Wine's Python.
 
-Wine 8's server frees a closed socket even if such a call still refers to it, and then crashes.
+Wine 8's server frees a closed socket even if such a call still refers to it, and then crashes. With the lock, the tests
+cannot show how Windows treats that race.
+
+The server can still crash if a socket is closed during `select` while a third thread creates one, because a lock cannot
+cover a call that waits. It then prints a failed assertion in `set_fd_events`, and wine.py hangs until you stop it.
 """
 
 import socket
