@@ -78,5 +78,5 @@ class ClusterMovedOn(Statement):
         if self.ending == "leader_lost":
             return f"{start} is down or cut off from the majority."
         if self.ending == "not_held":
-            return f"{start} did not hold entry {self.log_index}. It may run an older version."
+            return f"{start} did not hold entry {self.log_index}."
         return f"{start} released entry {self.log_index} because {SLOW_REPLICATION_ENDINGS[self.ending]}."
