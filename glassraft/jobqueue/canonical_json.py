@@ -17,8 +17,7 @@ from glassraft.util.json_encoder import make_encoder
 MAX_NESTING = 100
 """Maximum nesting depth of a JSON value, low enough for every node to parse it without a stack overflow."""
 
-_encode_json = make_encoder(sort_keys=True, may_be_long=True)
-_encode_json_in_order = make_encoder(may_be_long=True)
+_encode_json_in_order = make_encoder()
 
 encode_json_without_validation = make_encoder(sort_keys=True)
 """Encode canonical JSON without validation, for trusted values such as a response built from stored data."""
@@ -35,7 +34,7 @@ def canonical(value: Any, max_nesting: int = MAX_NESTING) -> str:
     Raises:
         BadArgument: The value contains another type, NaN or an infinity, or is nested too deeply.
     """
-    return _encode_and_validate(_encode_json, value, max_nesting)
+    return _encode_and_validate(encode_json_without_validation, value, max_nesting)
 
 
 def encode_in_order(value: Any, max_nesting: int = MAX_NESTING) -> str:
