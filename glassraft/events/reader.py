@@ -23,7 +23,6 @@ Event = dict[str, Any]
 
 BinaryFile = io.BufferedReader | gzip.GzipFile
 
-_GZIP_MAGIC: Final = b"\x1f\x8b"
 _FULL_NODE_STATE_EVENT_PATTERN: Final = re.compile(rb'"event"\s*:\s*"state"')
 
 LINES_PER_PARSE_BATCH: Final = 256
@@ -180,12 +179,8 @@ class NodeEventFiles:
 
 
 def open_event_file(path: Path) -> BinaryFile:
-    """Open a file for binary reading, decompressing it if it is gzipped."""
-    file = path.open("rb")
-    if not file.peek(len(_GZIP_MAGIC)).startswith(_GZIP_MAGIC):
-        return file
-    file.close()
-    return gzip.open(path)
+    """Open a file for binary reading, decompressing it if its name ends in .gz."""
+    return gzip.open(path) if path.suffix == ".gz" else path.open("rb")
 
 
 def _read_line_batches(file: BinaryFile, errors: list[str]) -> Iterator[tuple[int, list[bytes]]]:

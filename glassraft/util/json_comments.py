@@ -8,9 +8,6 @@ that it is scanned only once and the time stays linear.
 import re
 from typing import Final
 
-UNCLOSED_COMMENT: Final = r"/\*(?![\s\S]*\*/)"
-"""Matches a `/*` that no `*/` follows."""
-
 _STRING: Final = r"""
     "
     (?: [^"\\] | \\. )*+    # characters and escape sequences

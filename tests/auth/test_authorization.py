@@ -267,7 +267,7 @@ def test_every_method_is_listed_and_only_ping_requires_no_right() -> None:
 @pytest.mark.parametrize(
     ("text", "complaint"),
     [
-        ("", "unexpected end of input"),
+        ("", "secrets.json:1:1: invalid JSON: Expecting value"),
         ("[]", "expected an object of accounts"),
         ('{"a:b": {"secret": "0123456789abcdef", "may": ["peer"]}}', "'a:b' is not a valid account name"),
         ('{"a b": {"secret": "0123456789abcdef", "may": ["peer"]}}', "'a b' is not a valid account name"),

@@ -86,11 +86,12 @@ def test_event_without_ordering_fields_is_skipped(event: bytes, was: bytes, now:
 
 def test_damaged_gzip_data_is_reported(logs: Path, check: Check) -> None:
     file = logs / "node-1.jsonl"
+    file = file.rename(logs / "node-1.jsonl.gz")
     file.write_bytes(gzip.compress(file.read_bytes())[:-20])
     status, verdict, errors = check()
     assert status == 0
     assert verdict.endswith(" that could be read")
-    assert "not checked: node-1.jsonl: the gzip data is corrupt" in errors
+    assert "not checked: node-1.jsonl.gz: the gzip data is corrupt" in errors
 
 
 def test_missing_events_are_reported_without_false_violations(logs: Path, check: Check) -> None:

@@ -155,5 +155,5 @@ def test_help_or_invalid_argument_explains_how_to_name_language(arguments, statu
 def test_undecodable_language_file_raises_error(tmp_path):
     (tmp_path / "languages").mkdir()
     (tmp_path / "languages" / "latin.txt").write_bytes(b"\xff\xfe\x00")
-    with pytest.raises(GlassraftError, match=r"latin\.txt:1: not valid UTF-8"):
+    with pytest.raises(GlassraftError, match=r"latin\.txt:1: not valid UTF-16"):
         load_translators(tmp_path)

@@ -29,7 +29,9 @@ class CsvSettings:
 def add_csv_options(parser: argparse.ArgumentParser) -> None:
     """Add the options that `CsvSettings.from_options` reads."""
     group = parser.add_argument_group("reading a CSV file, if its format cannot be inferred")
-    group.add_argument("--csv-encoding", type=_parse_encoding, metavar="NAME", help="encoding, such as cp1250")
+    group.add_argument(
+        "--csv-encoding", type=_parse_encoding, metavar="NAME", help="encoding if not UTF-8 or UTF-16, such as cp1252"
+    )
     group.add_argument(
         "--csv-delimiter", type=_parse_delimiter, metavar="NAME", help="comma, semicolon, tab, pipe or a character"
     )

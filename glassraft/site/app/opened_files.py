@@ -44,7 +44,6 @@ MAX_EVENT_FILES: Final = 200
 MAX_NODES: Final = 15
 
 _ZIP_MAGIC: Final = b"PK"
-_GZIP_MAGIC: Final = b"\x1f\x8b"
 
 
 class RecordedRun:
@@ -125,7 +124,7 @@ def _address_of_script(data: bytes) -> Address:
     if len(data) > MAX_SCRIPT_FILE_BYTES:
         raise LinkError(f"it is larger than the limit of {MAX_SCRIPT_FILE_BYTES:,} bytes")
     try:
-        text = data.decode(json.detect_encoding(data))  # `read_text` would also decompress, without a limit.
+        text = data.decode(json.detect_encoding(data))
     except UnicodeDecodeError:
         raise GlassraftError("it is not a text file in UTF-8") from None
     scenario = "".join(split_by_cluster(text)[:1])
@@ -149,10 +148,7 @@ def write_event_files(files: Iterable[tuple[str, bytes]], directory: Path) -> No
         for count, (name, stream) in enumerate(_open_event_files(files), 1):
             if count > MAX_EVENT_FILES:
                 raise RunTooLarge(f"{MAX_EVENT_FILES} event files")
-            data = _read_below(stream, room)
-            while data.startswith(_GZIP_MAGIC):  # The reader would decompress it, whatever its name.
-                room -= len(data) + 1_000
-                data = _read_below(gzip.GzipFile(fileobj=io.BytesIO(data)), room)
+            data = _read_below(gzip.GzipFile(fileobj=stream) if name.endswith(".gz") else stream, room)
             room -= len(data)
             path = directory / name.removesuffix(".gz")
             if path.exists():
