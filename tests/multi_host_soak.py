@@ -36,7 +36,7 @@ from glassraft.rpc.client import Connection
 from tests.support.live_cluster import eventually
 
 ROOT = Path(__file__).resolve().parents[1]
-RELEASE = "ef30842"
+RELEASE = "9489039b"
 BRIDGE = "glassraft0"
 NETWORK = "10.231.7."
 PORT, REHEARSAL_PORT = 7401, 7501
