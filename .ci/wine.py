@@ -42,7 +42,8 @@ TESTS_OF_TEACHING_PARTS = """
 """
 TESTS_OF_CODE_FOR_WINDOWS = """
     auth config embedded evaluation events node supervisor util cli/test_closed_pipes.py cli/test_worker_reload.py
-    rpc/test_client.py rpc/test_connection_limit.py rpc/test_selector_loop.py rpc/test_server.py rpc/test_sockets.py
+    rpc/test_calls_after_deferred_response.py
+    rpc/test_client.py rpc/test_connection_limit.py rpc/test_server.py rpc/test_sockets.py
     site/test_serve.py storage/test_backup_file.py storage/test_missing_evidence.py storage/test_page_checksums.py
     storage/test_rejected_files.py storage/test_repair.py worker/test_child_main.py worker/test_executors.py
     worker/test_lease_renewal_process.py worker/test_process_*.py worker/test_request_pipe.py worker/test_worker.py

@@ -6,7 +6,6 @@ HTTP/1.0, `Expect` and gzip.
 
 import re
 import socket
-import threading
 from functools import partial
 from typing import TYPE_CHECKING, cast
 from xmlrpc.server import SimpleXMLRPCRequestHandler
@@ -38,8 +37,6 @@ class RpcRequestHandler(SimpleXMLRPCRequestHandler):
 
     def setup(self) -> None:
         super().setup()
-        self.unparked = threading.Semaphore(0)
-        self._should_park = False
         self.rpc_server = cast("RpcServer", self.server)
         self.server_connection = cast(ServerConnection, CURRENT_CALLER.get())
 
@@ -67,47 +64,16 @@ class RpcRequestHandler(SimpleXMLRPCRequestHandler):
                 response = self.rpc_server.execute_call(body)
                 if response:
                     self.server_connection.send(response)
-                # The selector loop cannot see input that is already buffered. That may exist if more than this
-                # call was received, or with TLS, which can hold the next call while the socket is silent.
-                is_buffer_empty = len(received) == start + length and not self.server_connection.uses_tls
-                self._should_park = is_buffer_empty and self.rpc_server.is_nonblocking_call(body)
             self.close_connection = len(body) < length or self.server_connection.is_closing
 
     def handle(self) -> None:
-        """Serve requests until the connection closes. After a non-blocking call, let the shared selector wait."""
+        """Serve requests until the connection closes, and then finish sending a deferred response."""
         self.close_connection = False
         while not self.close_connection:
             self.handle_one_request()
-            if self._should_park and not self.close_connection:
-                self.server_connection.set_idle_deadline()
-                self.rpc_server.selector_loop.take_over_connection(self)
         self.server_connection.flush_deferred_response()
 
-    def try_serve_nonblocking_call(self) -> bool:
-        """Serve a fully received RPC that never blocks, on the thread that watches all idle connections.
-
-        Return False if the connection's own thread must continue.
-        """
-        try:
-            received = self.rfile.peek()  # type: ignore[attr-defined]
-        except OSError:
-            return False
-        fast_match = REQUEST_HEADER_PATTERN.match(received)
-        if (
-            fast_match is None
-            or len(received) != fast_match.end() + int(fast_match[1])
-            or not self.server_connection.has_no_pending_response()
-        ):
-            return False
-        if not self.rpc_server.is_nonblocking_call(received[fast_match.end() :]):
-            return False
-        CURRENT_CALLER.set(self.server_connection)
-        self.handle_one_request()
-        self.server_connection.set_idle_deadline()
-        return not self.close_connection
-
     def _handle_with_standard_parser(self, received: bytes) -> None:
-        self._should_park = False
         self.server_connection.set_request_deadline()
         if received[:1].isalpha() or received[:1] in (b"", b"\r", b"\n"):
             return super().handle_one_request()

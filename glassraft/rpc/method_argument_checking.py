@@ -106,8 +106,6 @@ class RpcMethod:
             tuple(self._python_types[:count]) for count in range(self._required_count, len(self._python_types) + 1)
         }
         """The tuples of argument types that need no conversion or further checks."""
-        self.is_nonblocking = get_origin(signature.return_annotation) is DeferredResponse
-        """Whether the method returns a `DeferredResponse`, and so never waits for another thread."""
         self.return_type = _XMLRPC_TYPES[_annotation_to_runtime_type(signature.return_annotation)].name
 
     def __call__(self, *params: Any) -> Any:

@@ -39,7 +39,6 @@ from glassraft.rpc.handler import RpcRequestHandler
 from glassraft.rpc.http_get_response_types import HttpGetHandlersByPath
 from glassraft.rpc.method_argument_checking import DeferredResponse, RpcMethod, exception_to_fault, find_method
 from glassraft.rpc.response_future import ResponseFuture
-from glassraft.rpc.selector_loop import SelectorLoop
 from glassraft.rpc.tls import TlsSocket, is_tls_handshake
 from glassraft.rpc.xmlrpc_faults import Fault
 from glassraft.util.bug_reports import describe_error, is_bug, unwrap
@@ -119,7 +118,6 @@ class RpcServer(ThreadingMixIn, SimpleXMLRPCServer):
             super().__init__(address, handler, logRequests=False)
         self.port: int = self.server_address[1]
         self._extra_listeners = bind_extra_listeners(self, others)
-        self.selector_loop = SelectorLoop(name)
         for function in (self.system_listMethods, self.system_methodHelp, self.system_methodSignature):
             self.register_function(function, function.__name__.replace("_", "."))
         self._acceptor = threading.Thread(
@@ -131,7 +129,6 @@ class RpcServer(ThreadingMixIn, SimpleXMLRPCServer):
         self._acceptor.start()
         for listener in self._extra_listeners:
             listener.start()
-        self.selector_loop.start()
 
     def stop(self, grace_s: float = 2.0) -> None:
         """Stop accepting calls, give those in progress `grace_s` seconds to finish, and stop all threads.
@@ -147,7 +144,6 @@ class RpcServer(ThreadingMixIn, SimpleXMLRPCServer):
         if self._acceptor.is_alive():
             self.shutdown()
         self.server_close()
-        self.selector_loop.stop()
         connections = self._close_all_after_responding()  # include those accepted during shutdown
         deadline = time.monotonic() + grace_s
         for connection in connections:
@@ -163,11 +159,6 @@ class RpcServer(ThreadingMixIn, SimpleXMLRPCServer):
         return len(self._connections)
 
     # Calls
-
-    def is_nonblocking_call(self, body: bytes) -> bool:
-        """Return True if a request body names an RPC that never blocks and is not a priority RPC, such as Raft's."""
-        method = self.funcs.get(_peek_method_name(body))
-        return isinstance(method, RpcMethod) and method.is_nonblocking and method.name not in self._priority_methods
 
     def limit_concurrent_large_calls(self, length: int, body_prefix: bytes = b"") -> AbstractContextManager[object]:
         """Return a context manager that bounds memory use by limiting the number of concurrent large calls.

@@ -43,14 +43,12 @@ class DeferredMethod:
         self.entered = threading.Semaphore(0)
         self.responses: list[ResponseFuture[Any]] = []
         self.callers: list[Caller] = []
-        self.threads: list[str] = []
 
     def defer(self) -> DeferredResponse[str]:
         """Return a future for the test to resolve."""
         future: ResponseFuture[str] = ResponseFuture()
         self.responses.append(future)
         self.callers.append(CURRENT_CALLER.get())
-        self.threads.append(threading.current_thread().name)
         return DeferredResponse(future, start=self.entered.release)
 
 

@@ -49,7 +49,7 @@ def test_pages_and_calls_on_one_connection_are_served_in_order(server: RpcServer
     assert response.endswith(b"\r\n\r\n\xc3\xa9\n")
 
 
-def test_parked_connection_serves_pages(server: RpcServer, connect_raw: Any) -> None:
+def test_connection_serves_pages_between_calls(server: RpcServer, connect_raw: Any) -> None:
     client = connect_raw(server.port)
     for _ in range(2):
         client.send(build_request("x", encode_call("ShortRefuse", ("fault",))))
