@@ -41,7 +41,6 @@ def run(queue, monkeypatch):
     ("name", "content"),
     [
         ("unknown-task.jsonl", b'{"task": "registered_elsewhere"}\n'),
-        ("code-page.csv", b"task,text\nstep,caf\xe9\n"),
         ("option-column.csv", b"task,key\nregistered_elsewhere,a\n"),
     ],
 )

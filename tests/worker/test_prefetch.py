@@ -18,6 +18,7 @@ from glassraft import Job, JobQueue, Worker
 from glassraft.cli.commands.workers import _summarise_worker
 from glassraft.client.worker_admin_api import ClaimedJobs
 from glassraft.errors import BadArgument
+from glassraft.service.queue_write_rpcs import CLAIM_FEATURES
 from glassraft.tasks import invocation
 from glassraft.tasks.attempt_outcome import TOO_LATE_OUTCOME
 from glassraft.worker.core import claims, outbox, slots
@@ -238,6 +239,7 @@ def test_jobs_stop_starting_when_unreported_outcomes_reach_their_bound(
     queue: JobQueue, monkeypatch: pytest.MonkeyPatch, bound: str, value: int
 ) -> None:
     monkeypatch.setattr(outbox, bound, value)
+    monkeypatch.delitem(CLAIM_FEATURES, "start")  # Otherwise claims would carry the completions.
     jobs = [queue.submit("double", "x" * 1_000) for _ in range(8)]
     recovered, complete_many, started = threading.Event(), queue.complete_many, []
 
