@@ -143,20 +143,24 @@ def test_stalled_attempt_does_not_overwrite_a_newer_total(bank):
     with bank.open_queue() as queue:
         claimed = deposit_and_claim_follow_up_job(bank, queue)
         bank.names["current_job"] = stall_before_the_write
-        run_without_reporting(claimed)
+        with pytest.raises(RuntimeError, match="higher token"):
+            run_without_reporting(claimed)
+        assert bank.read_balance_and_total() == (120, 120)
+        assert bank.run_retries() == ["report_total"]
     assert bank.read_balance_and_total() == (120, 120)
 
 
-def test_totals_are_stored_after_the_move_to_a_new_cluster(bank, tmp_path):
+def test_report_fails_on_a_new_cluster_until_the_stored_tokens_are_reset(bank, tmp_path):
     with bank.open_queue(tmp_path / "queue.db"):
-        bank.deposit.submit("old", "ada", 0)
+        bank.deposit.submit("old", "ada", 500)
         drain(raise_errors=True)
-    for statement in re.findall(r"`(UPDATE .+?)`", read_section(PAGE.name, "Fencing tokens")):
-        bank.execute(statement)
-    totals = []
     with bank.open_queue():  # A temporary queue's tokens start as low as those of a new cluster.
-        for number in range(5):
-            bank.deposit.submit(f"p{number}", "ada", 1)
-            drain(raise_errors=True)
-            totals.append(bank.read_balance_and_total()[1])
-    assert totals == [1, 2, 3, 4, 5]
+        bank.deposit.submit("new", "ada", 20)
+        _, report = drain()
+        assert report.state == "scheduled"
+        assert "higher token" in report.refresh()["error"]
+        assert bank.read_balance_and_total() == (520, 500)
+        [reset] = re.findall(r"`(UPDATE .+?)`", read_section(PAGE.name, "Fencing tokens"))
+        bank.execute(reset)
+        assert bank.run_retries() == ["report_total"]
+    assert bank.read_balance_and_total() == (520, 520)

@@ -1,6 +1,7 @@
 """Tests of the manual's recipe for submitting jobs after a commit of SQLAlchemy."""
 
 from collections.abc import Callable, Iterator
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
@@ -82,6 +83,41 @@ def test_jobs_of_an_abandoned_transaction_are_discarded(shop: Shop, end: str) ->
         shop.order(session, 2)
         session.commit()
     assert shop.found == {2: True}
+
+
+@pytest.mark.parametrize("end", ["rollback", "close"])
+def test_rolled_back_savepoint_discards_only_its_own_jobs_and_those_of_inner_ones(shop: Shop, end: str) -> None:
+    with shop.sessions() as session:
+        shop.order(session, 1)
+        with session.begin_nested():
+            shop.order(session, 2)
+            savepoint = session.begin_nested()
+            shop.order(session, 3)
+            with session.begin_nested():
+                shop.order(session, 4)
+            getattr(savepoint, end)()
+            shop.order(session, 5)
+        session.begin_nested()  # The commit releases it.
+        shop.order(session, 6)
+        session.commit()
+    assert list(shop.found) == shop.list_orders() == [1, 2, 5, 6]
+
+
+def test_savepoint_whose_flush_fails_discards_its_jobs(shop: Shop) -> None:
+    from sqlalchemy import Column, Integer, exc, orm
+
+    class Order(orm.declarative_base()):
+        __tablename__ = "orders"
+        id = Column(Integer, primary_key=True)
+
+    with shop.sessions.begin() as session:
+        session.connection().exec_driver_sql("CREATE UNIQUE INDEX ids ON orders (id)")
+        shop.order(session, 1)
+        for id, added_id in ((2, 1), (3, 4)):
+            with suppress(exc.IntegrityError), session.begin_nested():
+                shop.order(session, id)
+                session.add(Order(id=added_id))
+    assert (shop.found, shop.list_orders()) == ({1: True, 3: True}, [1, 3, 4])
 
 
 def test_rollback_discards_a_job_that_preceded_every_statement(shop: Shop) -> None:
