@@ -284,21 +284,28 @@ def drain_in_new_loop(*queue):
     return asyncio.run(drain_async(*queue))
 
 
-@pytest.mark.filterwarnings("error::RuntimeWarning")
-def test_drain_of_a_real_cluster_warns_only_if_it_is_the_default_queue(make_cluster):
-    answer = task(name="answer")(lambda: 42)
-    with JobQueue(make_cluster(1).config.path) as queue, using(queue):
-        for run_jobs in (drain, drain_in_new_loop):
-            answer.submit()
-            with pytest.warns(RuntimeWarning, match="draining a real cluster"):
-                assert [job.result() for job in run_jobs()] == [42]
-            answer.submit()
-            assert [job.result() for job in run_jobs(queue)] == [42]
+def test_drain_rejects_a_real_cluster_even_through_a_wrapper(make_cluster):
+    with JobQueue(make_cluster(1).config.path) as queue:
+        job = queue.submit(task(name="answer")(lambda: 42))
+        methods = [name for name in dir(JobQueue) if callable(getattr(JobQueue, name))]
+        for client in (queue, Mock(wraps=queue), Mock(wraps=queue, spec=methods)):
+            for run_jobs in (drain, drain_in_new_loop):
+                with pytest.raises(BadArgument, match="real cluster"):
+                    run_jobs(client)
+                with using(client), pytest.raises(BadArgument, match="real cluster"):
+                    run_jobs()
+
+        async def drain_async_client():
+            async with AsyncJobQueue(queue.nodes) as client:
+                await drain_async(client)
+
+        with pytest.raises(BadArgument, match="real cluster"):
+            asyncio.run(drain_async_client())
+        assert job.state == "ready"
 
 
-@pytest.mark.filterwarnings("error::RuntimeWarning")
 @pytest.mark.parametrize("run_jobs", [drain, drain_in_new_loop])
-def test_drain_of_a_test_queue_does_not_warn_even_through_a_client_or_a_mock(closed_address, run_jobs):
+def test_drain_accepts_a_test_queue_even_through_a_client_or_a_mock(closed_address, run_jobs):
     answer = task(name="answer")(lambda: 42)
     with isolated_queue() as queue:
         for default in (queue, JobQueue(), Mock(wraps=queue)):
