@@ -13,6 +13,7 @@ from glassraft.client.batches import Batch, Bulk, encode_job_filter
 from glassraft.client.job_rpc_coalescers import parse_submit_many_response
 from glassraft.client.transport import Transport
 from glassraft.jobqueue.canonical_json import canonical
+from glassraft.jobqueue.commands.job_filters import reject_unset_filters
 from glassraft.jobqueue.time_parsing import reject_yyyymmdd_integer
 from glassraft.tasks.job_handle import Job
 
@@ -65,12 +66,12 @@ class BulkOperationsMixin:
                 ID), `partition` and `worker` each match one value. `arguments` and `error` match a part of that text.
                 `error_pattern` matches the errors that `task_stats` groups under this `pattern`.
                 `since` and `before` bound the submission time, for example in seconds since the epoch.
-                A filter of None is omitted, and so selects more jobs.
 
         Returns:
             A handle for the operation, which continues in the background.
 
         Raises:
+            BadArgument: A filter is None. To match any value, omit the filter.
             Fault: `bad_argument` if the filter is empty or invalid, or `full` if the queue already tracks 1,000
                 bulk operations.
         """
@@ -82,12 +83,13 @@ class BulkOperationsMixin:
         Args:
             attempts: Number of new attempts to allow each job, or 0 for its original `max_attempts`.
             dependents: Also restore the jobs that were cancelled because they depend on these jobs.
-            **wanted: Filters, as for `cancel_where`. A filter of None is omitted, and so selects more jobs.
+            **wanted: Filters, as for `cancel_where`.
 
         Returns:
             A handle for the operation, which continues in the background.
 
         Raises:
+            BadArgument: A filter is None.
             Fault: `bad_argument` or `full`, as for `cancel_where`.
         """
         return self._start_bulk_operation("Retry", wanted, attempts, dependents)
@@ -96,17 +98,19 @@ class BulkOperationsMixin:
         """Start deleting all finished jobs that match a filter.
 
         Args:
-            **wanted: Filters, as for `cancel_where`. A filter of None is omitted, and so selects more jobs.
+            **wanted: Filters, as for `cancel_where`.
 
         Returns:
             A handle for the operation, which continues in the background.
 
         Raises:
+            BadArgument: A filter is None.
             Fault: `bad_argument` or `full`, as for `cancel_where`.
         """
         return self._start_bulk_operation("Purge", wanted)
 
     def _start_bulk_operation(self, method: str, filters: Mapping[str, Any], *params: Any) -> Bulk:
+        reject_unset_filters(filters)
         for name in ("since", "before"):
             reject_yyyymmdd_integer(filters.get(name))
         return Bulk.of(

@@ -316,7 +316,7 @@ class QueueReadRpcHandlers:
         """Return the progress of a bulk operation.
 
         To start one, pass a filter instead of IDs to `Cancel`, `Retry` or `Purge`. The filter is a JSON object with at
-        least one of the keys of `List` from `state` to `before_ms`. The call returns
+        least one of the keys of `List` from `state` to `before_ms`, and no null values. The call returns
         `{"bulk": id}` immediately, and then processes the jobs that existed at that time in steps. It fails with `full`
         if the cluster already holds 1,000 operations.
 

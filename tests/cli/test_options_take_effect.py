@@ -1,6 +1,7 @@
 """Tests that an option from a flag, a job file or an export is applied, or else reported."""
 
 import json
+import sys
 import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
@@ -10,6 +11,7 @@ import pytest
 
 from glassraft import JobQueue, task
 from glassraft.cli.app import build_parser
+from glassraft.jobqueue.commands.job_filters import FILTER_DESCRIPTIONS
 
 Run = Callable[..., tuple[int, str]]
 Submit = Callable[..., tuple[list[Any], str]]
@@ -47,6 +49,15 @@ def test_filter_with_two_values_is_rejected(command: str, flags: str, capsys: py
     with pytest.raises(SystemExit, match="2"):
         build_parser(command).parse_args([command, *flags.split()])
     assert "only one value" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize("flag", [*FILTER_DESCRIPTIONS, "newer-than", "older-than"])
+def test_empty_filter_from_an_unset_variable_is_rejected(run: Run, queue: JobQueue, flag: str) -> None:
+    job = queue.submit("step")
+    other_filter = ("--queue", "default") if flag == "task" else ("--task", "step")
+    with pytest.raises(SystemExit, match=r"^[1-9]"):
+        sys.exit(run("cancel", *other_filter, f"--{flag}", "")[0])
+    assert job.state == "ready"
 
 
 def test_harmless_repetition_is_accepted(run: Run, queue: JobQueue) -> None:

@@ -99,8 +99,16 @@ def check_fields(criteria: Mapping[str, Any]) -> dict[str, Any]:
     return {name: FILTER_VALIDATORS[name](value) for name, value in criteria.items() if value is not None}
 
 
+def reject_unset_filters(criteria: Mapping[str, Any]) -> None:
+    """Raise `BadArgument` for a value of None, as from an unset variable. Omitting it would change more jobs."""
+    for name, value in criteria.items():
+        if value is None:
+            raise BadArgument(f"the filter {name} is None (null): give it a value, or omit it to match any job")
+
+
 def check_filter(op: str, criteria: Mapping[str, Any]) -> dict[str, Any]:
     """Return the validated filter of a bulk operation, or raise `BadArgument`."""
+    reject_unset_filters(criteria)
     checked = check_fields(criteria)
     if not checked:
         raise BadArgument(f"a filter must specify at least one of {', '.join(FILTER_VALIDATORS)}")

@@ -64,6 +64,14 @@ def get_filters() -> dict[str, str]:
     return filters
 
 
+def _get_filters_of_action() -> dict[str, str]:
+    """Return the filters of a bulk action. Only the list's form sends empty ones, and its links leave them out."""
+    for key in FILTER_KEYS:
+        if request.args.get(key) == "":
+            raise BadRequest(f"the filter {key} is empty: give it a value, or omit it to match any job")
+    return get_filters()
+
+
 def list_actions(state: str | None) -> Sequence[JobAction]:
     """Return the actions that apply to jobs in a state, or to some jobs if `state` is None."""
     return [action for action, states in STATES_BY_ACTION.items() if state is None or state in states]
@@ -157,7 +165,7 @@ def change_job(id: str, action: JobAction) -> Response:
 
 @blueprint.get(_MATCHING_JOBS_RULE)
 def confirm_bulk_action(action: JobAction) -> str:
-    source, filters = data.current(), get_filters()
+    source, filters = data.current(), _get_filters_of_action()
     if not filters:
         raise BadRequest(f"choose at least one filter in the list of jobs to {action} all that match")
     states = [state for state in STATES_BY_ACTION[action] if filters.get("state", state) == state]
@@ -186,7 +194,7 @@ def start_bulk_action(action: JobAction) -> Response:
     before_ms = request.form.get("before_ms", type=int)
     if before_ms is None:
         raise BadRequest("the form does not state when it was shown: reload the confirmation and submit it again")
-    return redirect_to(".bulk", id=data.current().start_bulk(action, get_filters(), before_ms))
+    return redirect_to(".bulk", id=data.current().start_bulk(action, _get_filters_of_action(), before_ms))
 
 
 @blueprint.get("/bulk/<id>")
