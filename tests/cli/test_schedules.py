@@ -56,6 +56,26 @@ def test_schedules_are_added_shown_run_and_dropped(
         assert message in err
 
 
+@pytest.mark.thorough
+def test_add_shows_the_zone_and_the_replaced_schedule(
+    make_cluster: MakeCluster, capsys: pytest.CaptureFixture[str]
+) -> None:
+    cluster = make_cluster(1)
+
+    def add(*arguments: str) -> str:
+        assert main(["schedules", "add", "nightly", *arguments, "--config", str(cluster.config.path)]) == 0
+        return capsys.readouterr().out
+
+    [line] = add("nap", "1", "--cron", "30 2 * * *").splitlines()
+    assert line.endswith(" local time; the cron expression '30 2 * * *' is in the time zone UTC")
+    due, replaced = add("primes", "1", "100", "--every", "1h").splitlines()
+    assert due.endswith(" local time")
+    assert replaced == "replaced schedule nightly: task nap, 30 2 * * * (UTC)"
+    reply = json.loads(add("nap", "1", "--cron", "@daily", "--zone", "Europe/Berlin", "--json"))
+    assert reply["zone"] == "Europe/Berlin"
+    assert reply["replaced"]["job"] == {"task": "primes", "args": [1, 100]}
+
+
 SCHEDULE: dict[str, Any] = {
     "name": "s", "every_ms": 1_500, "overlap": "allow", "catch_up": "one", "job": {"task": "t", "delay_ms": 5},
     "due_ms": 1_790_000_000_000, "last_job": "c16j00", "history": [

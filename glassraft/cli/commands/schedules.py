@@ -1,7 +1,7 @@
 """The `schedules` command, which adds, lists, shows, drops and manually runs the schedules of periodic jobs."""
 
 import argparse
-from typing import Final
+from typing import TYPE_CHECKING, Any, Final
 
 from glassraft.cli import exit_codes
 from glassraft.cli import options as args
@@ -12,7 +12,12 @@ from glassraft.cli.job_flags import add_job_flags, specified_job_options
 from glassraft.cli.options import CommandRegistry, parse_duration
 from glassraft.cli.task_call_parsing import add_task_call_arguments, parse_task_call, warn_about_unknown_tasks
 from glassraft.jobqueue.commands.job_options import DEBOUNCE_POLICY, DEFAULT_QUEUE, JOB_OPTIONS_BY_NAME
-from glassraft.jobqueue.commands.schedule_options import MISSED_RUN_POLICIES, OVERLAPPING_RUN_POLICIES
+from glassraft.jobqueue.commands.schedule_options import MISSED_RUN_POLICIES, OVERLAPPING_RUN_POLICIES, UTC_ZONE
+from glassraft.rpc.xmlrpc_faults import Fault
+
+if TYPE_CHECKING:
+    from glassraft.api_types import ScheduleDetails
+    from glassraft.client.client import JobQueue
 
 _JOB_OPTIONS: Final = ("queue", "priority", "start_within", "retention", "timeout", "max_attempts", "key")
 _SCHEDULE_OPTIONS: Final = ("every", "cron", "zone", "overlap", "catch_up", *_JOB_OPTIONS, "on_conflict")
@@ -63,10 +68,25 @@ def _add_schedule_command(options: argparse.Namespace) -> None:
     warn_about_unknown_tasks([options.task])
     schedule_options = specified_job_options(options, _SCHEDULE_OPTIONS)
     with args.open_queue(options) as queue:
+        replaced = _find_schedule(queue, options.name)
         response = queue.schedules.set(
             options.name, options.task, args=arguments, kwargs=kwargs or None, **schedule_options
         )
-    print_as_json_or_text(options, response, schedules.format_saved_confirmation)
+    reply: dict[str, Any] = dict(response)
+    if options.cron is not None:
+        reply |= {"cron": options.cron, "zone": options.zone or UTC_ZONE}
+    if replaced is not None:
+        reply["replaced"] = {key: value for key, value in replaced.items() if key != "history"}
+    print_as_json_or_text(options, reply, schedules.format_saved_confirmation)
+
+
+def _find_schedule(queue: "JobQueue", name: str) -> "ScheduleDetails | None":
+    try:
+        return queue.schedules.get(name)
+    except Fault as fault:
+        if fault.name != "not_found":
+            raise
+        return None
 
 
 def _list_schedules_command(options: argparse.Namespace) -> None:

@@ -68,11 +68,17 @@ def format_recurrence(schedule: Mapping[str, Any]) -> str:
     return f"every {format_exact_duration(schedule['every_ms'] / 1_000)}"
 
 
-def format_saved_confirmation(response: Mapping[str, Any]) -> str:
-    """Format the confirmation that a schedule was created or changed."""
-    if response.get("due_ms") is None:
-        return "no further runs are due"
-    return f"next due {_format_next_due_time(response)}"
+def format_saved_confirmation(reply: Mapping[str, Any]) -> str:
+    """Format a saved schedule's next due time, the zone of its cron expression, and the schedule that it replaced."""
+    if reply.get("due_ms") is None:
+        text = "no further runs are due"
+    else:
+        text = f"next due {_format_next_due_time(reply)} local time"
+    if "cron" in reply:
+        text += f"; the cron expression '{reply['cron']}' is in the time zone {reply['zone']}"
+    if old := reply.get("replaced"):
+        text += f"\nreplaced schedule {old['name']}: task {old['job']['task']}, {format_recurrence(old)}"
+    return text
 
 
 def format_manual_run_result(response: ScheduleRun) -> str:
