@@ -7,8 +7,9 @@ The leader timestamps every command with it. These rules keep it stable:
 - With an even number of samples it does the same, but stays between the middle two. If one of three nodes is
   silent, there is no way to know which of the other two is wrong.
 - Delayed messages have no effect, provided that others arrived promptly.
-- A large forward jump of the median cannot be undone, so it is accepted only if it persists. Such a jump occurs,
-  for example, when all nodes share one host whose clock is set wrongly.
+- It follows a forward jump of the median at once, because that is how a host's sleep appears to its nodes.
+- A jump of many days cannot be undone, so it is accepted only if it persists. Such a jump occurs, for example, when
+  all nodes share one host whose clock is set wrongly. Until then, the leader rejects durations that count from now.
 
 The caller supplies all clock readings: monotonic time in seconds and wall time in milliseconds.
 """
@@ -23,8 +24,11 @@ A clock that is set back is noticed only after this time. A slow clock is overes
 """
 
 
-MAX_TRUSTED_JUMP_MS = 300_000
-"""Largest forward jump of the nodes' median clock that is followed at once. Normal corrections are a few seconds."""
+MAX_TRUSTED_JUMP_MS = 4 * 86_400_000
+"""Largest forward jump of the nodes' median clock that is followed at once.
+
+It covers a laptop's sleep over a long weekend, and is shorter than every default retention period.
+"""
 
 CLOCK_JUMP_CONFIRM_DELAY_S = 60.0
 """Seconds for which a large forward jump of the nodes' median clock must persist before cluster time follows it.

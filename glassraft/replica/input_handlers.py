@@ -32,6 +32,7 @@ from glassraft.raft.messages import (
     SnapshotMeta,
 )
 from glassraft.replica import disk_damage
+from glassraft.replica.clock_jumps import clock_jump_rejection_reason
 from glassraft.replica.command_retries import CommandIdentity, identify_command
 from glassraft.replica.loop_inputs import (
     BackgroundWorkFailed,
@@ -100,6 +101,8 @@ def _propose_new_command(replica: Replica, item: CommandRequest, identity: Comma
     server = replica.server
     if item.op in COMMANDS_THAT_ADD_JOBS and (reason := _disk_full_rejection_reason(replica, item, now)):
         item.completion.deliver_result(RequestNotServed("no_room", reason))
+    elif reason := clock_jump_rejection_reason(replica, item, now):
+        item.completion.deliver_result(RequestNotServed("clock_jumped", reason))
     elif item.slow_in_term and not server.RUNS_STUDENT_CODE:
         _propose_slow_submission(replica, item, now)
     elif propose(replica, item, now):

@@ -47,6 +47,7 @@ class RequestNotServed:
         full            too many commands are waiting for a majority
         address_taken   a member already uses the address of the node to be added; see `detail`
         no_room         there is not enough space for more jobs; see `detail`
+        clock_jumped    the command's durations cannot be counted from now yet; see `detail`
         held            an injected fault holds an earlier entry (slow_replication.py)
 
     These mean that a command may or may not be committed:

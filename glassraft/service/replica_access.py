@@ -138,6 +138,8 @@ class ReplicatedQueueBackend:
             return Fault.named("full", "too many commands are waiting to be committed; try again later")
         if isinstance(result, RequestNotServed) and reason == "no_room":
             return Fault.named("full", result.detail)
+        if isinstance(result, RequestNotServed) and reason == "clock_jumped":
+            return Fault.named("busy", result.detail)
         if reason == "held":
             return Fault.named("busy", f"a paused window holds the log of n{self.id}; try again", {"is_held": True})
         if reason == "too_new":

@@ -33,6 +33,7 @@ ATTEMPT_TIMEOUT_S = 1.5
 """Seconds that a client waits for one node to respond before it tries another."""
 
 RPC_ERROR_BY_REASON = {
+    "clock_jumped": "busy",
     "deposed": "outcome_unknown",
     "no_room": "full",
     "too_new": "not_yet",
