@@ -15,6 +15,7 @@ from glassraft.errors import BadArgument, GlassraftError
 from glassraft.jobqueue.validators import DEFAULT_COMMAND_SIZE_LIMITS, SizeLimits, check_payload_size, encode_payload
 from glassraft.tasks.current_job_context import current_job, get_claimed_job, get_queue_of_job
 from glassraft.tasks.exception_groups import find_decisive_error
+from glassraft.tasks.hook_failures import HookFailure
 from glassraft.tasks.outcomes import Cancel, GiveUp, Snooze
 from glassraft.tasks.registry import TASKS
 
@@ -84,8 +85,8 @@ class Attempt:
         self._finish(status=tasks_api.TaskResultStatus.SUCCESSFUL, finished_at=timezone.now(), _return_value=value)
         return value
 
-    def report_error(self, error: BaseException) -> None:
-        """Send `task_finished` for a task that raised `error`. Call this while the exception is being handled."""
+    def report_error(self, error: BaseException, hook_failure: HookFailure | None = None) -> None:
+        """Send `task_finished` for a task or hook that raised `error`. Call this while handling the exception."""
         cause = find_decisive_error(TASKS[self._job.task], error)
         if not isinstance(cause, Snooze):
             path = f"{type(cause).__module__}.{type(cause).__qualname__}"
@@ -93,7 +94,7 @@ class Attempt:
                 self._result.errors.append(
                     results.JobError(exception_class_path=path, traceback="".join(format_exception(error)))
                 )
-        if will_run_again(self._job, cause, time.monotonic() - self._started_at):
+        if will_run_again(self._job, cause, time.monotonic() - self._started_at, hook_failure):
             self._finish(status=tasks_api.TaskResultStatus.READY)
         else:  # Django logs FAILED as an error, which it also mails to the admins.
             self._finish(status=tasks_api.TaskResultStatus.FAILED, finished_at=timezone.now())

@@ -10,14 +10,17 @@ from glassraft.jobqueue.ids import parse_job_id
 from glassraft.jobqueue.machine.jobs import backoff
 from glassraft.tasks.attempt_outcome import AttemptOutcome
 from glassraft.tasks.current_job_context import CurrentJob, get_claimed_job, get_queue_of_job
+from glassraft.tasks.hook_failures import HookFailure
 from glassraft.tasks.invocation import may_retry_after_timeout
 from glassraft.tasks.outcomes import Cancel, JobTimedOut, Snooze
 from glassraft.tasks.registry import TASKS
 
 
-def will_run_again(job: CurrentJob, error: BaseException, elapsed_s: float) -> bool:
+def will_run_again(
+    job: CurrentJob, error: BaseException, elapsed_s: float, hook_failure: HookFailure | None = None
+) -> bool:
     """Return True if another attempt follows the one that has raised `error` after running for `elapsed_s`."""
-    if not _allows_another_attempt(job, error):
+    if not _allows_another_attempt(job, error, hook_failure):
         return False
     start_within_ms = get_claimed_job(job).get("start_within_ms")
     if start_within_ms is None and not job.cancelled():
@@ -31,15 +34,17 @@ def will_run_again(job: CurrentJob, error: BaseException, elapsed_s: float) -> b
     return start_within_ms is None or 1_000 * elapsed_s + _next_delay_ms(job, details, error) < start_within_ms
 
 
-def _allows_another_attempt(job: CurrentJob, error: BaseException) -> bool:
+def _allows_another_attempt(job: CurrentJob, error: BaseException, hook_failure: HookFailure | None) -> bool:
     if isinstance(error, Snooze):
         return True
     if isinstance(error, Cancel) or job.failures + 1 >= get_claimed_job(job)["max_attempts"]:
         return False
+    if hook_failure is not None and hook_failure.may_retry(TASKS[job.task], error):
+        return True
     is_async_timeout = isinstance(error, CancelledError) and job.timeout is not None and job.cancelled()
     if is_async_timeout or isinstance(error, JobTimedOut):
         return may_retry_after_timeout(job.task, AttemptOutcome(False))
-    return TASKS[job.task].may_retry(error)
+    return hook_failure is None and TASKS[job.task].may_retry(error)
 
 
 def _next_delay_ms(job: CurrentJob, details: Mapping[str, Any], error: BaseException) -> float:

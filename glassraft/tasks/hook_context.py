@@ -1,8 +1,8 @@
 """The calls of the hooks around one run of a task.
 
 Hooks run in the task's process and share its context variables. Sync hooks run in the task's thread. Async hooks run
-in the event loop of async jobs, and a sync task waits for them. An exception in a hook is logged and does not affect
-the job.
+in the event loop of async jobs, and a sync task waits for them. An exception in a before or around hook fails the
+attempt (hook_failures.py), because the task may rely on that hook. One in tracing or any other hook is only logged.
 """
 
 import inspect
@@ -10,14 +10,18 @@ from collections.abc import Awaitable, Callable, Coroutine, Sequence
 from contextlib import asynccontextmanager, contextmanager, suppress
 from functools import partial
 from types import TracebackType
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Final
 
 from glassraft.tasks.current_job_context import CurrentJob
-from glassraft.tasks.hooks import LOGGER, NO_HOOKS, JobLifecycleHooks, has_registered_hooks, registered_hooks
+from glassraft.tasks.hook_failures import HookFailure
+from glassraft.tasks.hooks import LOGGER, NO_HOOKS, JobLifecycleHooks, has_registered_hooks, name_of, registered_hooks
 from glassraft.tasks.outcomes import Cancel, Snooze
 
 if TYPE_CHECKING:
     from glassraft.tasks.shared_event_loop import BlockingAwaiter
+
+HOOK_FAILURE_LISTENERS: Final[dict[str, Callable[[CurrentJob, BaseException, HookFailure], object]]] = {}
+"""By task name, the functions that send Django's signals if a hook ends an attempt, which the task cannot notice."""
 
 
 class HookContext:
@@ -30,8 +34,8 @@ class HookContext:
         self,
         hooks: JobLifecycleHooks,
         job: CurrentJob,
-        trace: Callable[[CurrentJob], object] | None = None,
-        log_failure: Callable[[BaseException], None] = lambda _: None,
+        trace: Callable[[CurrentJob], object] | None,
+        log_failure: Callable[[BaseException, HookFailure | None], None],
     ) -> None:
         """Combine the registered hooks with a worker's, which count as registered first.
 
@@ -42,11 +46,13 @@ class HookContext:
         self._worker_hooks = hooks
         self._trace = trace
         self._log_failure = log_failure
-        self._exits: list[Callable[..., object]] = []
-        """The exit methods of the around hooks that have been entered."""
+        self._exits: list[tuple[object, Callable[..., object]]] = []
+        """The around hooks that have been entered, each with its exit method."""
+        self._has_entered_all = False
         self._has_hooks = has_registered_hooks() or trace is not None or hooks != NO_HOOKS
         self._is_async = False
         self._awaiter: BlockingAwaiter | None = None
+        self.failure: HookFailure | None = None
 
     @property
     def has_awaited_hook(self) -> bool:
@@ -71,25 +77,39 @@ class HookContext:
             await self._exit(error)
 
     async def _enter(self) -> None:
+        hook = None
         try:
             for hook in _hooks("around_job", self._trace, self._worker_hooks.around):
                 await self._enter_around_hook(hook)
+            self._has_entered_all = True
             for hook in _hooks("before_job", self._worker_hooks.before):
-                await self._call("before", hook)
-        except BaseException as error:  # The job was cancelled or timed out during a hook.
-            await self._exit_around_hooks(error)
+                await self._resolve(hook(self._job))
+        except BaseException as error:
+            self.failure = HookFailure(name_of(hook), has_task_returned=False)
+            await self._exit(error)
             raise
 
     async def _exit(self, error: BaseException | None) -> None:
         try:
-            if error is not None and not isinstance(error, Snooze | Cancel):
-                for hook in _hooks("on_job_failure", self._worker_hooks.on_failure):
-                    await self._call("on_failure", hook, error)
-                self._log_failure(error)
-            for hook in reversed(_hooks("after_job", self._worker_hooks.after)):
-                await self._call("after", hook)
+            if error is not None:
+                await self._report(error)
+            if self._has_entered_all:
+                for hook in reversed(_hooks("after_job", self._worker_hooks.after)):
+                    await self._call("after", hook)
+        except BaseException as interruption:  # The attempt fails, so the around hooks must not commit it.
+            error = interruption
+            raise
         finally:
             await self._exit_around_hooks(error)
+
+    async def _report(self, error: BaseException) -> None:
+        """Pass the exception that ends the attempt to the failure hooks and the log."""
+        if self.failure is not None and (listener := HOOK_FAILURE_LISTENERS.get(self._job.task)):
+            await self._call("signal", listener, error, self.failure)
+        if not isinstance(error, Snooze | Cancel):
+            for hook in _hooks("on_job_failure", self._worker_hooks.on_failure):
+                await self._call("on_failure", hook, error)
+            self._log_failure(error, self.failure)
 
     async def _call(self, kind: str, hook: Callable[..., object], *args: object) -> None:
         try:
@@ -104,19 +124,29 @@ class HookContext:
                 manager = await self._resolve(manager)
             enter, leave = _find_context_methods(hook, manager, prefer_async=self._is_async)
             await self._resolve(enter())
-            self._exits.append(leave)
+            self._exits.append((hook, leave))
         except Exception:
+            if hook is not self._trace:
+                raise
             LOGGER.exception("the around hook failed before %s %s", self._job.id, self._job.task)
 
     async def _exit_around_hooks(self, error: BaseException | None) -> None:
-        """Leave the around hooks, innermost first. None of them can suppress the job's failure."""
+        """Leave the around hooks, innermost first. None of them can suppress or replace an earlier exception."""
         if not self._exits:
             return
-        leave = self._exits.pop()
+        hook, leave = self._exits.pop()
         traceback = error.__traceback__ if error is not None else None
         try:
             await self._resolve(leave(None if error is None else type(error), error, traceback))
-        except Exception as raised:
+        except BaseException as raised:
+            if error is None and hook is not self._trace:  # For example, its commit has failed.
+                error = raised
+                traceback = raised.__traceback__
+                self.failure = HookFailure(name_of(hook), has_task_returned=True)
+                await self._report(raised)
+                raise
+            if not isinstance(raised, Exception):  # The job was interrupted during the hook.
+                raise
             if raised is not error:
                 LOGGER.exception("the around hook failed after %s %s", self._job.id, self._job.task)
         finally:
@@ -157,8 +187,7 @@ def _find_context_methods(
     if is_sync:
         return partial(_enter_and_discard, manager), manager.__exit__
     raise TypeError(
-        f"the around hook {getattr(hook, '__name__', hook)} returned {manager!r}: "
-        "it must yield once, or return a context manager"
+        f"the around hook {name_of(hook)} returned {manager!r}: it must yield once, or return a context manager"
     )
 
 

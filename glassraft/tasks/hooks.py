@@ -41,7 +41,7 @@ class JobLifecycleHooks:
     after: "Callable[[CurrentJob], object] | None" = None
     """Hook called after the task, whatever its outcome, unless its process is killed."""
     on_failure: "Callable[[CurrentJob, BaseException], object] | None" = None
-    """Hook called before `after` with any exception that the task raises, except `Snooze` and `Cancel`."""
+    """Hook called before `after` with any exception that fails the attempt, except `Snooze` and `Cancel`."""
     around: "Callable[[CurrentJob], object] | None" = None
     """Generator or context manager factory that encloses the task and the other hooks, and sees any exception."""
 
@@ -71,7 +71,8 @@ _registrations: Final[list[_Registration]] = []
 def around_job(function: JobHook, /) -> JobHook:
     """Register a hook that encloses every job, including its other hooks. The first one registered is outermost.
 
-    The hook sees the task's exception but cannot suppress it. An exception in the hook is only logged.
+    The hook sees the task's exception but cannot suppress or replace it. An exception before the `yield` fails the
+    attempt, as in `before_job`. One after the task has returned makes the job dead, unless `retry_on` lists it.
 
     Example:
 
@@ -92,7 +93,9 @@ def around_job(function: JobHook, /) -> JobHook:
 
 
 def before_job(function: JobHook, /) -> JobHook:
-    """Register a hook that runs before every task. An exception in it is only logged.
+    """Register a hook that runs before every task.
+
+    If the hook raises an exception, the task does not run, and the attempt is retried regardless of `retry_on`.
 
     Args:
         function: A sync or async function that takes the `CurrentJob`.
@@ -105,7 +108,9 @@ def before_job(function: JobHook, /) -> JobHook:
 
 
 def on_job_failure(function: FailureHook, /) -> FailureHook:
-    """Register a hook that runs when a task raises anything but `Snooze` or `Cancel`, even if it will be retried.
+    """Register a hook that runs when a task, or a before or around hook, raises anything but `Snooze` or `Cancel`.
+
+    It runs even if the job will be retried. An exception in it is only logged.
 
     Args:
         function: A sync or async function that takes the `CurrentJob` and the exception.
@@ -119,6 +124,8 @@ def on_job_failure(function: FailureHook, /) -> FailureHook:
 
 def after_job(function: JobHook, /) -> JobHook:
     """Register a hook that runs after every task, whatever its outcome. The last one registered runs first.
+
+    An exception in the hook is only logged.
 
     Args:
         function: A sync or async function that takes the `CurrentJob`.
@@ -176,7 +183,7 @@ def _register(kind: str, function: Callable[..., object]) -> None:
 
 def _is_redefinition(new: _Registration, old: _Registration) -> bool:
     """Return True if a hook is registered again, as when its file is reloaded or imported under a second name."""
-    has_same_name = _name_of(new.function) == _name_of(old.function)
+    has_same_name = name_of(new.function) == name_of(old.function)
     is_same = new.function == old.function or (has_same_name and new.place.is_reload_of(old.place))
     return is_same and new.kind == old.kind
 
@@ -185,7 +192,7 @@ def _check_hook(kind: str, function: object) -> None:
     parameters = _PARAMETERS_BY_KIND[kind]
     if not callable(function):
         raise BadArgument(f"@{kind} must decorate a function, not {function!r}")
-    name = _name_of(function)
+    name = name_of(function)
     if kind != "around_job" and is_generator_callable(function, through_decorators=True):  # Such as @contextmanager.
         remedy = "@around_job" if parameters else "one hook each for @on_process_start and @on_process_stop"
         raise BadArgument(f"the @{kind} hook {name} is a generator, so its body would never run: use {remedy}")
@@ -201,7 +208,8 @@ def _check_hook(kind: str, function: object) -> None:
         ) from None
 
 
-def _name_of(function: object) -> str:
+def name_of(function: object) -> str:
+    """Return a hook's name for messages."""
     return getattr(function, "__name__", type(function).__name__)
 
 
@@ -223,7 +231,7 @@ def modules_with_hooks() -> list[str]:
 
 def describe_hooks() -> list[str]:
     """Return a description of each registered hook that is the same in every process, such as "@before_job log"."""
-    return [f"@{each.kind} {_name_of(each.function)}" for each in _registrations]
+    return [f"@{each.kind} {name_of(each.function)}" for each in _registrations]
 
 
 def warn_of_missing_hooks(expected: Iterable[str]) -> None:
@@ -353,7 +361,7 @@ def _call_stop_hooks() -> None:
         try:
             _call(hook)
         except Exception:
-            LOGGER.exception("the on_process_stop hook %s failed", _name_of(hook))
+            LOGGER.exception("the on_process_stop hook %s failed", name_of(hook))
     _process.has_awaited_hook = False
 
 

@@ -13,7 +13,6 @@ import traceback
 from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, nullcontext, suppress
 from contextvars import copy_context
-from functools import partial
 from types import TracebackType
 from typing import Any, Final
 
@@ -28,6 +27,7 @@ from glassraft.tasks.exception_groups import (
     unwrap_snooze_or_cancel,
 )
 from glassraft.tasks.hook_context import HookContext
+from glassraft.tasks.hook_failures import HookFailure
 from glassraft.tasks.hooks import NO_HOOKS, JobLifecycleHooks, has_awaited_process_hook
 from glassraft.tasks.outcomes import Cancel, GiveUp, JobTimedOut, Snooze
 from glassraft.tasks.portable_specs import make_portable
@@ -40,6 +40,7 @@ _CALLING_MODULES: Final = (
     __name__,
     django_connections.__name__,
     exception_groups.__name__,
+    HookContext.__module__,
     "glassraft.tasks.shared_event_loop",
 )
 
@@ -85,11 +86,11 @@ def _run_task_in_own_context(
     if task is None:
         return _unknown_task_outcome(job)
     _copy_decimal_context()
-    failure = FailureLogger(job, channel, partial(_may_retry, task))
+    failure = FailureLogger(job, channel, task)
     with current_job_context.use_as_current_job(job, channel, whole_process=whole_process) as context:
+        hook_context = HookContext(hooks, context, tracing.make_tracing_hook(job), failure.log)
         try:
             connections = nullcontext() if is_inline else django_connections.around_job()
-            hook_context = HookContext(hooks, context, tracing.make_tracing_hook(job), failure.log)
             with connections, hook_context, unwrap_snooze_or_cancel(task):
                 args, kwargs = task.decode_call(job["args"], job["kwargs"])
                 with _exit_forked_children():
@@ -100,7 +101,7 @@ def _run_task_in_own_context(
                 return _outcome_from_result(task, context, result)
         except BaseException as error:
             on_error(error)
-            return _outcome_from_error(task, error, failure.has_logged)
+            return _outcome_from_error(task, error, hook_context.failure, failure.has_logged)
         finally:
             # A missing or closed stdout must not change the job's outcome.
             with suppress(Exception):
@@ -117,17 +118,17 @@ async def run_task_async(
     if task is None:
         return _unknown_task_outcome(job)
     _copy_decimal_context()
-    failure = FailureLogger(job, channel, partial(_may_retry, task))
+    failure = FailureLogger(job, channel, task)
     with current_job_context.use_as_current_job(job, channel) as context:
+        hook_context = HookContext(hooks, context, tracing.make_tracing_hook(job), failure.log)
         try:
-            connections = django_connections.around_async_job()
-            async with connections, HookContext(hooks, context, tracing.make_tracing_hook(job), failure.log):
+            async with django_connections.around_async_job(), hook_context:
                 args, kwargs = task.decode_call(job["args"], job["kwargs"])
                 with unwrap_snooze_or_cancel(task), _exit_forked_children():
                     result = await await_despite_repeated_cancellation(task, task.function(*args, **kwargs))
                 return _outcome_from_result(task, context, result)
         except BaseException as error:
-            return _outcome_from_error(task, error, failure.has_logged)
+            return _outcome_from_error(task, error, hook_context.failure, failure.has_logged)
 
 
 def may_retry_after_timeout(name: str, done: AttemptOutcome) -> bool:
@@ -221,12 +222,16 @@ def _outcome_from_result(task: Task[..., Any], job: CurrentJob, result: Any) -> 
     return AttemptOutcome(True, encoded, submit=current_job_context.get_follow_up_jobs(job))
 
 
-def _may_retry(task: Task[..., Any], error: BaseException) -> bool:
+def _may_retry(task: Task[..., Any], error: BaseException, hook_failure: HookFailure | None) -> bool:
+    if hook_failure is not None:
+        return hook_failure.may_retry(task, error)
     # After an invalid result, a retry would repeat the work and return the same value.
     return not isinstance(error, _InvalidResultError) and task.may_retry(error)
 
 
-def _outcome_from_error(task: Task[..., Any], error: BaseException, is_logged: bool) -> AttemptOutcome:
+def _outcome_from_error(
+    task: Task[..., Any], error: BaseException, hook_failure: HookFailure | None, is_logged: bool
+) -> AttemptOutcome:
     # `current_job().cancelled()` is also true after a timeout, so a task that only polls it has not chosen to escape
     # its retries. A task that is handling the interruption has.
     is_cleaning_up = not isinstance(error.__context__, Exception | None)
@@ -242,9 +247,12 @@ def _outcome_from_error(task: Task[..., Any], error: BaseException, is_logged: b
         traceback.format_exception(type(error), error, _skip_own_frames(error.__traceback__))
     )
     cause = find_decisive_error(task, error)
-    message = "".join(traceback.format_exception_only(type(cause), cause)).strip()[:MAX_ERROR_BYTES]
+    message = "".join(traceback.format_exception_only(type(cause), cause)).strip()
+    if hook_failure is not None:
+        message = f"{hook_failure.describe()}: {message}"
+    message = message[:MAX_ERROR_BYTES]
     gives_up = isinstance(cause, Exception) and isinstance(cause, (GiveUp, *task.give_up_on))
-    retry = _may_retry(task, error)
+    retry = _may_retry(task, error, hook_failure)
     return AttemptOutcome(False, "", message, formatted, retry=retry, is_logged=is_logged, is_deliberate=gives_up)
 
 
@@ -281,24 +289,23 @@ class FailureLogger:
     failure, and it logs this one below the error level, so that each dead job causes exactly one error record.
     """
 
-    __slots__ = ("_channel", "_job", "_may_retry", "has_logged")
+    __slots__ = ("_channel", "_job", "_task", "has_logged")
 
-    def __init__(
-        self, job: Mapping[str, Any], channel: WorkerChannel, may_retry: Callable[[BaseException], bool]
-    ) -> None:
+    def __init__(self, job: Mapping[str, Any], channel: WorkerChannel, task: Task[..., Any]) -> None:
         self._job = job
         self._channel = channel
-        self._may_retry = may_retry
+        self._task = task
         self.has_logged = False
 
-    def log(self, error: BaseException) -> None:
+    def log(self, error: BaseException, hook_failure: HookFailure | None) -> None:
         """Log the exception as an error if it makes the job dead.
 
         Do nothing if logging is not set up in this process.
         """
         job = self._job
         has_attempts_left = job.get("failures", 0) + 1 < job.get("max_attempts", 1)
-        if (has_attempts_left and self._may_retry(error)) or self._was_aborted(error) or not _is_logging_set_up():
+        will_retry = has_attempts_left and _may_retry(self._task, error, hook_failure)
+        if will_retry or self._was_aborted(error) or not _is_logging_set_up():
             return
         LOGGER.error("%s %s failed and will not be retried", job["id"], job["task"], exc_info=error)
         self.has_logged = True

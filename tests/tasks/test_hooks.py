@@ -7,6 +7,7 @@ import gc
 import logging
 import os
 import runpy
+import sys
 import threading
 from collections.abc import AsyncIterator, Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -14,28 +15,33 @@ from contextlib import asynccontextmanager, contextmanager
 from contextvars import ContextVar
 from pathlib import Path
 from typing import Any
+from unittest import mock
 
 import pytest
 
 from glassraft import (
     AsyncJobQueue,
     BadArgument,
+    Cancel,
     GiveUp,
     JobQueue,
+    JobTimedOut,
     Snooze,
     after_job,
     around_job,
     before_job,
+    current_job,
     on_job_failure,
     on_process_start,
     on_process_stop,
     remove_hook,
     task,
 )
-from glassraft.tasks import hooks, invocation, registry
+from glassraft.tasks import hooks, invocation, registry, tracing
 from glassraft.tasks.attempt_outcome import AttemptOutcome
 from glassraft.tasks.hooks import JobLifecycleHooks
 from glassraft.tasks.shared_event_loop import BlockingAwaiter
+from glassraft.testing import drain
 from tests.support.forks import run_in_fork
 from tests.support.scripts import run_script
 
@@ -59,13 +65,17 @@ def as_async(function: Callable[..., Any]) -> Callable[..., Any]:
     return wrapper
 
 
-def run_sync(function: Callable[[], Any], worker_hooks: JobLifecycleHooks = hooks.NO_HOOKS, **job: Any) -> Any:
-    registry._tasks_by_name["t"] = registry.Task("t", function)
+def run_sync(
+    function: Callable[[], Any], worker_hooks: JobLifecycleHooks = hooks.NO_HOOKS, rules: Any = None, **job: Any
+) -> Any:
+    registry._tasks_by_name["t"] = registry.Task("t", function, **rules or {})
     return invocation.run_task(JOB | job, hooks=worker_hooks)
 
 
-def run_async(function: Callable[[], Any], worker_hooks: JobLifecycleHooks = hooks.NO_HOOKS, **job: Any) -> Any:
-    registry._tasks_by_name["t"] = registry.Task("t", as_async(function))
+def run_async(
+    function: Callable[[], Any], worker_hooks: JobLifecycleHooks = hooks.NO_HOOKS, rules: Any = None, **job: Any
+) -> Any:
+    registry._tasks_by_name["t"] = registry.Task("t", as_async(function), **rules or {})
     return asyncio.run(invocation.run_task_async(JOB | job, hooks=worker_hooks))
 
 
@@ -153,15 +163,131 @@ def test_hook_sees_variables_that_the_task_set(run: Run, make_hook: Any) -> None
     assert seen == ["before", "task"]
 
 
-def test_failing_hook_is_logged_and_the_others_run(run: Run, make_hook: Any, caplog: pytest.LogCaptureFixture) -> None:
-    seen: list[str] = []
-    before_job(make_hook(lambda job: fail()))
-    around_job(make_hook(lambda job: None))
-    before_job(lambda job: seen.append("before"))
-    assert run(lambda: 7).result == "7"
-    assert seen == ["before"]
-    assert "the before hook failed" in caplog.text
-    assert "it must yield once, or return a context manager" in caplog.text
+# Exceptions in hooks
+
+
+def make_committing_hook(error: BaseException, *, is_async: bool = False) -> Any:
+    def commit(job: object) -> Iterator[None]:
+        try:
+            yield
+        finally:
+            raise error
+
+    async def commit_async(job: object) -> AsyncIterator[None]:
+        with contextmanager(commit)(job):
+            await asyncio.sleep(0)
+            yield
+
+    return commit_async if is_async else commit
+
+
+@pytest.mark.parametrize("register", [before_job, around_job])
+@pytest.mark.parametrize("rules", [{}, {"retry_on": OSError}, {"give_up_on": ValueError}])
+def test_exception_before_the_task_is_always_retried(run: Run, make_hook: Any, register: Any, rules: Any) -> None:
+    calls: list[str] = []
+    hook = register(make_hook(lambda job: fail()))
+    outcome = run(lambda: calls.append("task"), rules=rules)
+    assert (outcome.ok, outcome.retry, calls) == (False, True, [])
+    assert outcome.error == f"the task did not run, because the hook {hook.__name__} failed: ValueError: no"
+
+
+@pytest.mark.parametrize("is_async", [False, True])
+@pytest.mark.parametrize(
+    ("rules", "is_retried"),
+    [
+        ({}, False),
+        ({"retry_on": KeyError}, False),
+        ({"retry_on": OSError}, True),
+        ({"retry_on": OSError, "give_up_on": TimeoutError}, False),
+    ],
+)
+def test_failed_commit_is_retried_only_if_retry_on_lists_it(
+    run: Run, is_async: bool, rules: Any, is_retried: bool, caplog: pytest.LogCaptureFixture
+) -> None:
+    error = TimeoutError("locked")
+    hook = around_job(make_committing_hook(error, is_async=is_async))
+    outcome = run(lambda: current_job().submit_on_success("next"), rules=rules, max_attempts=3)
+    assert (outcome.ok, outcome.retry, outcome.submit) == (False, is_retried, ())
+    assert outcome.error == f"the task had returned, but the hook {hook.__name__} failed: TimeoutError: locked"
+    assert [each.exc_info and each.exc_info[1] for each in caplog.records] == ([] if is_retried else [error])
+
+
+def test_exception_of_the_task_takes_precedence_over_that_of_a_hook(run: Run, caplog: pytest.LogCaptureFixture) -> None:
+    around_job(make_committing_hook(OSError("cannot roll back")))
+    outcome = run(fail)
+    assert (outcome.error, outcome.retry) == ("ValueError: no", True)
+    assert "cannot roll back" in caplog.text
+    assert run(lambda: Snooze(5)).snooze_s == 5
+
+
+@pytest.mark.parametrize(
+    ("register", "hook", "expected"),
+    [
+        (around_job, lambda job: fail(), "failure ValueError, rollback"),
+        (before_job, lambda job: fail(), "failure ValueError, after, rollback"),
+        (around_job, make_committing_hook(OSError()), "task, after, failure OSError, rollback"),
+        (after_job, lambda job: sys.exit(), "task, rollback"),
+        (after_job, lambda job: fail(), "task, after, commit"),
+    ],
+)
+def test_other_hooks_see_the_failure_of_a_hook(run: Run, register: Any, hook: Any, expected: str) -> None:
+    seen = []
+
+    @around_job
+    def in_transaction(job: object) -> Iterator[None]:
+        try:
+            yield
+        except BaseException:
+            seen.append("rollback")
+            raise
+        seen.append("commit")
+
+    on_job_failure(lambda job, error: seen.append(f"failure {type(error).__name__}"))
+    after_job(lambda job: seen.append("after"))
+    register(hook)
+    assert run(lambda: seen.append("task")).ok == expected.endswith("commit")
+    assert ", ".join(seen) == expected
+
+
+@pytest.mark.parametrize("has_task_returned", [False, True])
+@pytest.mark.parametrize(
+    ("error", "field", "value"), [(Snooze(5), "snooze_s", 5), (Cancel(), "cancel", True), (GiveUp(), "retry", False)]
+)
+def test_hook_can_choose_the_outcome(
+    run: Run, has_task_returned: bool, error: Exception, field: str, value: object
+) -> None:
+    around_job(make_committing_hook(error) if has_task_returned else mock.Mock(side_effect=error))
+    assert getattr(run(int), field) == value
+
+
+def test_timeout_in_a_commit_is_retried_like_any_timeout() -> None:
+    around_job(make_committing_hook(JobTimedOut()))
+    assert invocation.may_retry_after_timeout("t", run_sync(int))
+
+
+def test_around_hook_without_a_context_manager_fails_the_attempt(run: Run) -> None:
+    around_job(lambda job: None)
+    assert "it must yield once, or return a context manager" in run(int).error
+
+
+def test_failure_of_tracing_is_only_logged(run: Run, caplog: pytest.LogCaptureFixture) -> None:
+    for trace in (lambda job: fail(), make_committing_hook(OSError())):
+        with mock.patch.object(tracing, "make_tracing_hook", return_value=trace):
+            assert run(int).ok
+    assert [each.levelno for each in caplog.records] == [logging.ERROR] * 2
+
+
+def test_inline_job_runs_once_if_a_hook_fails_afterwards_and_drain_raises_that_exception() -> None:
+    mails: list[str] = []
+    send = task(name="send")(lambda: mails.append("mail"))
+    around_job(make_committing_hook(OSError("no metrics")))
+    with JobQueue.inline() as queue:
+        assert (queue.submit(send).state, mails) == ("dead", ["mail"])
+    with JobQueue.embedded() as queue:
+        job = queue.submit(send)
+        with pytest.raises(OSError, match="no metrics"):
+            drain(queue, raise_errors=True)
+        assert job.state == "dead"
 
 
 def test_around_hook_is_left_if_job_is_cancelled_during_another_hook() -> None:

@@ -22,9 +22,9 @@ def append_line(path: str, line: str) -> None:
         file.write(line + "\n")
 
 
-def before(job: CurrentJob) -> None:
-    """Always raise, which must not affect the job."""
-    raise RuntimeError(f"before {job.task}")
+def fail_to_commit(job: CurrentJob) -> Iterator[None]:
+    yield
+    raise OSError("the disk is full")
 
 
 class RecordingHooks:

@@ -20,7 +20,7 @@ from django.utils import timezone
 from shop import tasks
 from shop.models import Order
 
-from glassraft import BadArgument, JobFailed, JobQueue, NoQuorum, Worker, using
+from glassraft import BadArgument, JobFailed, JobQueue, NoQuorum, Worker, around_job, before_job, remove_hook, using
 from glassraft.django import get_queue, submit_on_commit
 from glassraft.django.tasks_api import InvalidTask, TaskResultDoesNotExist, signals, task_backends
 from glassraft.tasks.registry import TASKS
@@ -335,6 +335,29 @@ class Signals(QueueTestCase):
     def test_timeout_of_an_async_task_follows_the_rules_for_job_timed_out(self):
         result = tasks.hang_async.enqueue()
         self.assert_signalled_and_stored("READY", result, lambda: Worker(self.queue).run(burst=True))
+
+    def list_signals_with_hook(self, register, hook, result):
+        seen = []
+        for signal in (signals.task_started, signals.task_finished):
+            self.connect(signal, lambda task_result, **_: seen.append(task_result.status))
+        self.addCleanup(remove_hook, register(hook))
+        drain()
+        result.refresh()
+        assert result.status == seen[-1]
+        return list(seen)
+
+    def test_hook_that_fails_before_the_task_sends_both_signals(self):
+        result = tasks.add.using(max_attempts=2, backoff={"delays": [60]}).enqueue(1, 2)
+        assert self.list_signals_with_hook(before_job, lambda job: 1 / 0, result) == ["RUNNING", "READY"]
+
+    def test_failed_commit_in_a_hook_corrects_the_signal(self):
+        def commit(job):
+            yield
+            raise OSError
+
+        for task, args in ((tasks.add, (1, 2)), (tasks.echo_async, (1,))):
+            result = task.using(max_attempts=2).enqueue(*args)
+            assert self.list_signals_with_hook(around_job, commit, result) == ["RUNNING", "SUCCESSFUL", "FAILED"]
 
     def test_failing_receiver_does_not_affect_the_job(self):
         for signal in (signals.task_started, signals.task_finished):
