@@ -126,7 +126,7 @@ _RPC_METHODS_BY_ACCESS_RIGHTS: Final[Mapping[tuple[AccessRight, ...], str]] = {
     _RIGHTS_ACCEPTED_FOR_CLIENT_RPCS: "Submit SubmitMany Cancel Retry Purge Update SetQueue DropQueue SetSchedule "
     "DropSchedule "
     "RunSchedule "
-    "OpenBatch CloseBatch",
+    "OpenBatch OpenMap SubmitToMap CloseBatch",
     _WORKER_RIGHTS: (
         "Take Extend Complete CompleteMany Fail FailMany Release ReleaseMany TellTasks TellProblem TellEnd"
     ),

@@ -9,6 +9,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Generic, NamedTuple, TypeVar
 
 from glassraft.client.batches import Batch
+from glassraft.client.named_maps import NamedMap
 from glassraft.errors import BadArgument
 from glassraft.tasks.argument_copies import copy_job_spec, copy_plain_containers
 from glassraft.tasks.default_queue import default_queue
@@ -142,11 +143,16 @@ def map(
     The number of items is not limited to one command, so the submission is not atomic. If it is interrupted, the
     batch stays open and `then` does not run. The jobs' results are kept until `then` has finished.
 
+    A map with a `name` is safe to repeat: the repeat submits only the missing jobs, and returns all of them. Once
+    its batch is closed, only another attempt of the job that submitted it may repeat it. A map without a name
+    submits new jobs each time, so give one to a map in a task that may be retried.
+
     Args:
         task: The task to run for each item.
         items: The arguments of each job. A tuple is unpacked; any other item is passed as the only argument.
         then: Spec of a job that runs after all jobs of the batch have succeeded.
-        name: Name of a new or open batch, or `""` for a new batch that is named after its ID.
+        name: Name of a new or open batch or of a map to repeat, or `""` for a new batch that is named after
+            its ID.
         queue: The client to submit to, or None for the default queue.
 
     Returns:
@@ -154,7 +160,9 @@ def map(
 
     Raises:
         BadArgument: `task` is not a task, or an item does not fit its signature.
-        Fault: `batch_closed` if a closed batch has this name.
+        Fault: `batch_closed` if a closed batch has this name, and the caller may not repeat it. `bad_argument` if
+            another job began the map, or if a repeat differs in the number or order of the jobs, or in their tasks,
+            arguments, queues or partitions.
         NoQueue: `queue` is None and no default queue is set.
         PartlySubmitted: Only some of the jobs were submitted.
     """
@@ -164,11 +172,22 @@ def map(
     if then is not None:  # Capture or reject it before any submission.
         then = copy_job_spec(encode_job_arguments(normalise_job_spec(then)))
     target = queue or default_queue()
+    specs = (task.spec(*(item if isinstance(item, tuple) else (item,))) for item in items)
+    if name:
+        return _submit_named_map(NamedMap(target, name, specs, then), then)
     batch = target.batch(name)
-    jobs = batch.submit_many(task.spec(*(item if isinstance(item, tuple) else (item,))) for item in items)
+    jobs = batch.submit_many(specs)
     last = None if then is None else target.submit_many([_add_dependencies(then, [batch])])[0]
     batch.close()
     return Mapped(jobs, batch, last)
+
+
+def _submit_named_map(named: NamedMap, then: JobSpec | None) -> Mapped[Any]:
+    named.open()
+    jobs = named.submit_items()
+    last = None if then is None else named.submit_then(_add_dependencies(then, [named.batch]))
+    named.close()
+    return Mapped(jobs, named.batch, last)
 
 
 def on_success(jobs: str | Iterable[str], then: JobSpec, *, queue: "JobQueue | None" = None) -> Job[Any]:

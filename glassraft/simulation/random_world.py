@@ -12,6 +12,7 @@ from glassraft.rpc.leader_search import KnownNodes
 from glassraft.simulation.actors.clients import Client
 from glassraft.simulation.actors.follow_up_job_workers import WorkflowWorker
 from glassraft.simulation.actors.job_admin import JobAdmin
+from glassraft.simulation.actors.map_callers import MapCallers
 from glassraft.simulation.actors.retrying_client_call import ClientCall
 from glassraft.simulation.actors.schedule_admin import JobScheduleAdmin
 from glassraft.simulation.actors.workers import Worker
@@ -64,12 +65,14 @@ class RandomWorld(World):
             Client(self, f"c{number}", self.random_stream(f"c{number}"), concurrency, settings.client_interval_s)
             for number, concurrency in enumerate(settings.client_concurrency, 1)
         ]
-        self.admins: list[JobScheduleAdmin | JobAdmin | DiskWipeRecovery] = []
+        self.admins: list[JobScheduleAdmin | JobAdmin | MapCallers | DiskWipeRecovery] = []
         """The simulated administrators, which manage jobs, job schedules and the recovery of a wiped node."""
         if settings.max_schedules:
             self.admins.append(JobScheduleAdmin(self, self.random_stream("planner"), settings.max_schedules))
         if settings.mixed_workload:
             self.admins.append(JobAdmin(self, self.random_stream("steward")))
+        if settings.named_maps:
+            self.admins.append(MapCallers(self, self.random_stream("maps")))
         self._worker_counter = count(1)
         self.workers = [self._make_worker(slot) for slot in range(settings.workers)]
 

@@ -56,6 +56,8 @@ class Settings:
     """Maximum number of periodic job schedules in the run."""
     mixed_workload: bool = False
     """Whether the run uses all queue operations, such as cancellations and dependencies, or only plain jobs."""
+    named_maps: bool = False
+    """Whether the workload includes named maps, which are interrupted and repeated."""
     prefetch: bool = False
     """Whether workers claim extra jobs ahead of their free slots, and follow the rules that bound the starts."""
     specialised_workers: bool = False

@@ -79,6 +79,9 @@ def call_batch_and_bulk_methods(client: StdlibClient) -> None:
     assert json.loads(client.call_in_session("CloseBatch", "b")["counts"])["ready"] == 1
     assert json.loads(client.call("GetBatch", "b")["batch"])["jobs"] == 1
     assert [each["name"] for each in json.loads(client.call("ListBatches")["batches"])] == ["b"]
+    batch = client.call_in_session("OpenMap", "m", "", "sum")["batch"]
+    part = ('[{"task": "a", "queue": "mapped", "batch": "m"}]', batch, "", "sum", 0)
+    assert client.call_in_session("SubmitToMap", *part)["jobs"] == client.call_in_session("SubmitToMap", *part)["jobs"]
     bulk = client.call_in_session("Cancel", '{"queue": "idle"}')["bulk"]
     assert json.loads(client.call("GetBulk", bulk)["bulk"])
 

@@ -25,7 +25,7 @@ METHODS_BY_SECTION = {
         "Submitting jobs": "Submit SubmitMany",
         "Reading jobs": "Get Why List Stats TaskStats Wait",
         "Changing jobs": "Cancel Retry Purge Update GetBulk",
-        "Batches": "OpenBatch CloseBatch GetBatch ListBatches",
+        "Batches": "OpenBatch OpenMap SubmitToMap CloseBatch GetBatch ListBatches",
         "Queues and cluster settings": "SetQueue DropQueue GetQueue SetCluster GetCluster",
         "Periodic jobs": "SetSchedule DropSchedule RunSchedule ListSchedules GetSchedule",
     },

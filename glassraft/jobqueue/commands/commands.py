@@ -325,6 +325,32 @@ def check_open_job_batch_command(name: Any) -> str:
     return canonical({"name": check_name(name, "a batch's name")} if name != "" else {})
 
 
+def check_open_map_command(name: Any, job: Any, checksum: Any) -> str:
+    """Validate and encode a command that opens the batch of a named map. `job` is the calling job's ID, or ""."""
+    return canonical({"name": check_name(name, "a batch's name"), "map": _check_map_identity(job, checksum)})
+
+
+def check_submit_to_map_command(
+    items: Sequence[Any],
+    batch: Any,
+    job: Any,
+    checksum: Any,
+    position: Any,
+    limits: SizeLimits = DEFAULT_COMMAND_SIZE_LIMITS,
+) -> str:
+    """Validate and encode a command that submits the jobs of a named map, starting with the one at `position`."""
+    jobs = _check_submitted_jobs(items, limits)
+    if any(isinstance(dependency, int) for each in jobs for dependency in each.get("after", ())):
+        raise BadArgument("the jobs of a map cannot depend on each other by position: use chain or group")
+    part = {"batch": ids.format_job_id(ids.parse_job_id(batch)), "position": _check_position_in_map(position)}
+    return _encode_arguments({"jobs": jobs, "map": part | _check_map_identity(job, checksum)})
+
+
+def _check_map_identity(job: Any, checksum: Any) -> dict[str, str]:
+    owner = {} if job == "" else {"job": ids.format_job_id(ids.parse_job_id(job))}
+    return {"checksum": check_name(checksum, "checksum"), **owner}
+
+
 def check_close_job_batch_command(name: Any) -> str:
     return canonical({"name": check_name(name, "a batch's name")})
 
@@ -347,6 +373,7 @@ _check_fencing_token = int_validator("token", 1, MAX_FENCING_TOKEN)
 _check_release_delay = int_validator("delay_ms", 0, MAX_DURATION_MS)
 _check_should_retry_job_flag = bool_validator("retry")
 _check_run_time = int_validator("run_ms", 0, MAX_DURATION_MS)
+_check_position_in_map = int_validator("position", 0, 2**31 - 1)
 _check_prefetch_count = int_validator("prefetch", 0, DEFAULT_COMMAND_SIZE_LIMITS.max_items)
 _check_prefetch_bytes = int_validator("prefetch_bytes", 0, 2**31 - 1)
 

@@ -5,7 +5,8 @@ from typing import Any
 
 from glassraft.jobqueue.canonical_json import canonical
 from glassraft.jobqueue.commands import cluster_settings
-from glassraft.jobqueue.machine.state_machine_versions import STATE_MACHINE_V3
+from glassraft.jobqueue.machine import schema
+from glassraft.jobqueue.machine.state_machine_versions import STATE_MACHINE_V3, STATE_MACHINE_V12
 from glassraft.jobqueue.machine.store import Store
 
 
@@ -29,6 +30,8 @@ def upgrade_state_machine_version(store: Store, arguments: dict[str, Any]) -> di
     if arguments["version"] > store.machine_version:
         store.machine_version = arguments["version"]
         store.write_rows("machine version", [(store.machine_version,)])
+        if store.is_version_at_least(STATE_MACHINE_V12):
+            schema.add_tables_of_version_12(store.read)
     return {"version": store.machine_version}
 
 

@@ -57,6 +57,16 @@ class QueueRules:
         """Return whether a finished job may be deleted. It is kept while an unfinished job depends on it."""
         return not is_needed
 
+    # Named maps
+
+    def may_repeat_closed_map(self, owner: int | None, calling_job: int | None) -> bool:
+        """Return whether a caller may repeat a closed map. Any but its own job would get jobs that are not its own."""
+        return owner is not None and calling_job == owner
+
+    def map_has_same_jobs(self, recorded_checksum: str, checksum: str) -> bool:
+        """Return whether a repeated map has the items and the last step with which it was begun."""
+        return checksum == recorded_checksum
+
     # Schedules
 
     def firing_is_due(self, current: tuple[int, int | None], expected: tuple[int, int]) -> bool:

@@ -13,7 +13,7 @@ from glassraft.jobqueue import ids
 from glassraft.jobqueue.canonical_json import canonical
 from glassraft.jobqueue.machine.jobs.attempts import end_job_without_running, request_cancellation
 from glassraft.jobqueue.machine.jobs.submit import create_jobs
-from glassraft.jobqueue.machine.state_machine_versions import STATE_MACHINE_V3
+from glassraft.jobqueue.machine.state_machine_versions import STATE_MACHINE_V3, STATE_MACHINE_V12
 from glassraft.jobqueue.machine.store import Rejection, Store
 from glassraft.jobqueue.states import CANCELLED, FINISHED_STATES, RUNNING
 
@@ -170,6 +170,8 @@ def _submit_scheduled_job(store: Store, schedule: Schedule, due_ms: int | None, 
     [job] = response["jobs"]
     if response.get("how") == ["existing"]:
         return _record_firing(store, schedule, due_ms, EVENT_SCHEDULED_SUBMIT_SKIPPED, None, f"job {job} holds its key")
+    if due_ms is not None and store.is_version_at_least(STATE_MACHINE_V12):
+        store.write_rows("job due time", [(due_ms, ids.parse_job_id(job))])
     return _record_firing(store, schedule, due_ms, EVENT_SCHEDULE_FIRED, ids.parse_job_id(job), reason)
 
 

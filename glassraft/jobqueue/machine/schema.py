@@ -8,13 +8,17 @@ through `Store`. The `queries` package reads them for users and workers.
 """
 
 import sqlite3
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from functools import cache
 from typing import Final
 
 from glassraft.jobqueue.machine.cluster_ids import initial_state_machine_version
 from glassraft.jobqueue.machine.jobs import task_counts
-from glassraft.jobqueue.machine.state_machine_versions import LATEST_STATE_MACHINE_VERSION, STATE_MACHINE_V5
+from glassraft.jobqueue.machine.state_machine_versions import (
+    LATEST_STATE_MACHINE_VERSION,
+    STATE_MACHINE_V5,
+    STATE_MACHINE_V12,
+)
 
 FORMAT_VERSION: Final = 13
 """Version of the table layout. A queue database with a different version is rejected when it is opened."""
@@ -312,6 +316,26 @@ CREATE TABLE counts (
 ) WITHOUT ROWID;
 """
 
+VERSION_12_TABLES_SQL: Final = """
+ALTER TABLE jobs ADD COLUMN due_ms INTEGER;
+
+CREATE TABLE maps (                     -- see workflows/named_maps.py
+    batch INTEGER PRIMARY KEY,
+    owner INTEGER,                      -- the job that submits the map, or NULL
+    checksum TEXT NOT NULL
+);
+
+CREATE TABLE map_parts (
+    batch INTEGER NOT NULL,
+    start INTEGER NOT NULL,             -- position in the map of the part's first job
+    stop INTEGER NOT NULL,              -- the position after its last job
+    first_job INTEGER NOT NULL,         -- the jobs have consecutive IDs from this one
+    jobs TEXT,                          -- a JSON list of their IDs instead, if a key was held
+    PRIMARY KEY (batch, stop)
+) WITHOUT ROWID;
+"""
+"""What state machine version 12 adds to the tables. `jobs.due_ms` is the time for which a schedule submitted a job."""
+
 CREATE_CHECKSUM_TRIGGER_SQL: Final = """
 CREATE TRIGGER IF NOT EXISTS reset_outdated_checksum AFTER UPDATE OF args, kwargs ON arguments
 WHEN new.checksum = old.checksum AND (new.args != old.args OR new.kwargs != old.kwargs)
@@ -350,6 +374,10 @@ WRITE_STATEMENTS: Final[Mapping[str, str]] = {
     "batch linked": "UPDATE batches SET linked = 1 WHERE id = ?",
     "batch brings back": "UPDATE batches SET brings_back = ? WHERE id = ?",
     "batch gone": "DELETE FROM batches WHERE id = ?",
+    "map": "REPLACE INTO maps (batch, owner, checksum) VALUES (?,?,?)",
+    "map part": "INSERT INTO map_parts (batch, start, stop, first_job, jobs) VALUES (?,?,?,?,?)",
+    "map gone": "DELETE FROM maps WHERE batch = ?",
+    "map parts gone": "DELETE FROM map_parts WHERE batch = ?",
     "bulk": "INSERT INTO bulk (id, arguments, op, began_ms, first, at) VALUES (?,?,?,?,?,?)",
     "bulk went on": "UPDATE bulk SET at = ?, looked_at = ?, changed = ?, refused = ?, finished_ms = ? WHERE id = ?",
     "bulk gone": "DELETE FROM bulk WHERE id = ?",
@@ -371,6 +399,7 @@ WRITE_STATEMENTS: Final[Mapping[str, str]] = {
     " lease_cap_ms = NULL, history_n = ? WHERE id = ?",
     "task unknown since": "UPDATE jobs SET unknown_since_ms = ? WHERE id = ?",
     "job attempts allowed": "UPDATE jobs SET attempts_allowed = ? WHERE id = ?",
+    "job due time": "UPDATE jobs SET due_ms = ? WHERE id = ?",
     "job deadline": "UPDATE jobs SET deadline_ms = ? WHERE id = ?",
     "job told to stop": "UPDATE jobs SET cancel_requested_ms = ?, lease_until_ms = ?, lease_cap_ms = ?,"
     " history_n = ? WHERE id = ?",
@@ -471,6 +500,13 @@ DELETE_JOBS_STATEMENTS: Final[Mapping[str, str]] = {
 """The SQL statements that delete all data of the jobs in an ID range, one per table."""
 
 
+def add_tables_of_version_12(execute: Callable[[str], sqlite3.Cursor]) -> None:
+    """Add the tables and columns of state machine version 12, unless the database has them."""
+    if execute("SELECT 1 FROM sqlite_master WHERE name = 'maps'").fetchone() is None:
+        for statement in VERSION_12_TABLES_SQL.split(";\n"):
+            execute(statement)
+
+
 def create(
     connection: sqlite3.Connection, cluster_id: str = f"{LATEST_STATE_MACHINE_VERSION}-", node_id: int = 0
 ) -> None:
@@ -481,6 +517,8 @@ def create(
     connection.execute(CREATE_CHECKSUM_TRIGGER_SQL)
     if initial_state_machine_version(cluster_id) >= STATE_MACHINE_V5:
         connection.execute(task_counts.CREATE_TABLE_SQL)
+    if initial_state_machine_version(cluster_id) >= STATE_MACHINE_V12:
+        add_tables_of_version_12(connection.execute)
     connection.execute(
         "INSERT INTO applied (one, format, cluster_id, node_id, machine_version) VALUES (1, ?, ?, ?, ?)",
         (FORMAT_VERSION, cluster_id, node_id, initial_state_machine_version(cluster_id)),

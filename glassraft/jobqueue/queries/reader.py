@@ -26,6 +26,7 @@ from glassraft.jobqueue.machine.schema import (
     SUSPECT,
     USES_LATER_JOBS_PRUNE_TIME_SQL,
 )
+from glassraft.jobqueue.machine.state_machine_versions import STATE_MACHINE_V12
 from glassraft.jobqueue.machine.workflows.link_statuses import OUTCOME_BY_STATUS
 from glassraft.jobqueue.queries import buffered_jobs, job_batches, job_search, schedules, tasks
 from glassraft.jobqueue.queries import queues as queue_reader
@@ -76,7 +77,16 @@ LAST_DEAD_JOBS_SQL: Final = (
 )
 JOB_STATE_AND_ERROR_SQL: Final = "SELECT state, error, task FROM jobs WHERE id = ?"
 
-_INTERNAL_JOB_COLUMNS: Final = ("token", "lease_cap_ms", "started", "history_n", "linked", "brings_back", "size")
+_INTERNAL_JOB_COLUMNS: Final = (
+    "token",
+    "lease_cap_ms",
+    "started",
+    "history_n",
+    "linked",
+    "brings_back",
+    "size",
+    "due_ms",
+)
 """Job columns that are omitted from responses, because they are internal or apply only while the job runs."""
 
 
@@ -97,9 +107,11 @@ _QUERIES_BY_KIND: Final[Mapping[str, tuple[str, ...]]] = {
 CLAIMED_JOBS_SQL: Final = (
     "SELECT id, token, lease_until_ms, task, args, kwargs, checksum, linked, trace, queue, attempt, failures,"
     " coalesce(nullif(attempts_allowed, 0), max_attempts), releases, priority, submitted_ms, timeout_ms, lease_ms,"
-    " deadline_ms, at_ms, taken_ms, started, deadline_ms - max(taken_ms, now_ms), key, tags"
+    " deadline_ms, at_ms, taken_ms, started, deadline_ms - max(taken_ms, now_ms), key, tags, due_ms"
     " FROM jobs LEFT JOIN arguments ON arguments.job = jobs.id JOIN applied ON one = 1 WHERE id IN ({}) ORDER BY id"
 )
+_CLAIMED_JOBS_BEFORE_V12_SQL: Final = CLAIMED_JOBS_SQL.replace("due_ms", "NULL")
+_LEASE_GAP_AND_VERSION_SQL: Final = "SELECT lease_gap_ms, machine_version FROM applied WHERE one = 1"
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -384,12 +396,11 @@ class QueueReader:
         `tokens` maps each job to the fencing token of its claim, or to None for any. A job without such a lease is
         omitted. Each job has id, token, queue, task, args, kwargs, attempt, failures, max_attempts, releases,
         priority, submitted_ms, lease_until_ms (cluster time) and after (job IDs). Its own timeout_ms, lease_ms and
-        deadline_ms are null if unset, and trace is omitted if unset. The `prefetched` jobs are marked as such.
+        deadline_ms are null if unset, and trace and due_ms are omitted. The `prefetched` jobs are marked as such.
         A job that became due after its submission has at_ms, and one with a deadline has start_within_ms.
         The flags started and suspect are omitted if false. A suspect job has losses and postponed_ms.
         """
-        _, _, gap_ms = self._connection.execute(APPLIED_INDEX_AND_TIME_SQL).fetchone()
-        return encode_claimed_jobs(self._connection, tokens, prefetched, gap_ms, self._read_job_dependency_ids)
+        return encode_claimed_jobs(self._connection, tokens, prefetched, self._read_job_dependency_ids)
 
     def get_claimed_jobs(self, numbers: Sequence[int]) -> Sequence[dict[str, Any]]:
         """Return the result of `encode_claimed_jobs` as dictionaries, for whichever leases the jobs have."""
@@ -407,7 +418,6 @@ def encode_claimed_jobs(
     connection: sqlite3.Connection,
     tokens: Mapping[int, int | None],
     prefetched: Collection[int],
-    lease_gap_ms: int,
     read_dependency_ids: Callable[[int], Sequence[str]],
 ) -> str:
     """Return the canonical JSON list that `QueueReader.encode_claimed_jobs` describes.
@@ -415,13 +425,15 @@ def encode_claimed_jobs(
     The leader builds it inside the Raft loop, for up to 1,000 jobs at once. The stored arguments are canonical JSON
     already, so they are inserted as they are, which takes a third of the time of parsing and encoding them again.
     """
-    rows = {row[0]: row for row in fetch_job_rows(connection.execute, CLAIMED_JOBS_SQL, list(tokens))}
+    lease_gap_ms, version = connection.execute(_LEASE_GAP_AND_VERSION_SQL).fetchone()
+    query = CLAIMED_JOBS_SQL if version >= STATE_MACHINE_V12 else _CLAIMED_JOBS_BEFORE_V12_SQL
+    rows = {row[0]: row for row in fetch_job_rows(connection.execute, query, list(tokens))}
     encoded = []
     for number, expected_token in tokens.items():
         if number not in rows:
             continue
         _, token, until_ms, task, args, kwargs, checksum, linked, trace, queue, *rest = rows[number]
-        *numbers, at_ms, taken_ms, marks, within_ms, key, tags = rest
+        *numbers, at_ms, taken_ms, marks, within_ms, key, tags, due_ms = rest
         if until_ms is None or expected_token not in (token, None):
             continue
         attempt, failures, max_attempts, releases, priority, submitted_ms, timeout_ms, lease_ms, deadline_ms = numbers
@@ -438,12 +450,13 @@ def encode_claimed_jobs(
             suspect_member = '"suspect":true,'
             losses_member, postponed_member = f'"losses":{losses.times},', f'"postponed_ms":{losses.postponed_ms},'
         at_member = f'"at_ms":{at_ms},' if at_ms > submitted_ms else ""
+        due_member = "" if due_ms is None else f'"due_ms":{due_ms},'
         key_member = "" if key is None else f'"key":{quote(key)},'
         tags = "[]" if tags is None else encode_json_without_validation(parse(tags))
         trace_member = "" if trace is None else f',"trace":{encode_json_without_validation(parse(trace))}'
         encoded.append(
             f'{{"after":{after},"args":{args},{at_member}"attempt":{attempt},"deadline_ms":{_or_null(deadline_ms)},'
-            f'"failures":{failures},"id":"{ids.format_job_id(number)}",{key_member}"kwargs":{kwargs},'
+            f'{due_member}"failures":{failures},"id":"{ids.format_job_id(number)}",{key_member}"kwargs":{kwargs},'
             f'"lease_ms":{_or_null(lease_ms)},"lease_until_ms":{until_ms + lease_gap_ms},{losses_member}'
             f'"max_attempts":{max_attempts},{postponed_member}{prefetched_member}'
             f'"priority":{priority},"queue":{quote(queue)},'

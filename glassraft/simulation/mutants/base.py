@@ -43,6 +43,8 @@ class MutantRunSettings:
     """Number of periodic job schedules in the workload."""
     mixed_workload: bool = False
     """Whether the workload uses all queue operations instead of plain jobs only."""
+    named_maps: bool = False
+    """Whether the workload includes named maps."""
     client_loss: float | None = None
     """Probability that a message between a client and a node is lost."""
     blackout: bool = False

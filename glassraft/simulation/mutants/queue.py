@@ -56,6 +56,36 @@ class AcceptsStaleClientSequenceNumbers(QueueRules):
         return False
 
 
+# Named maps
+
+NAMED_MAP_RUN_SETTINGS: Final = MutantRunSettings(named_maps=True)
+
+
+@register_mutant(GUARANTEES_DOC_PAGE, "A repeated map has one job per item", NAMED_MAP_RUN_SETTINGS)
+class MapForgetsItsJobs(Store):
+    """Mutant that does not record which jobs a named map has submitted, so a repeat submits them again."""
+
+    def write_rows(self, name: str, rows: SqlRows) -> None:
+        if name != "map part":
+            super().write_rows(name, rows)
+
+
+@register_mutant(GUARANTEES_DOC_PAGE, "Only its own job repeats a closed map", NAMED_MAP_RUN_SETTINGS)
+class ScriptsRepeatClosedMaps(QueueRules):
+    """Mutant that treats all callers outside a job as one, so a script gets the jobs of its previous run."""
+
+    def may_repeat_closed_map(self, owner: int | None, calling_job: int | None) -> bool:
+        return calling_job == owner
+
+
+@register_mutant(GUARANTEES_DOC_PAGE, "A repeat with other items is rejected", NAMED_MAP_RUN_SETTINGS)
+class MapAcceptsOtherItems(QueueRules):
+    """Mutant that answers a repeat with other items with the jobs of the original items."""
+
+    def map_has_same_jobs(self, recorded_checksum: str, checksum: str) -> bool:
+        return True
+
+
 # Attempts
 
 

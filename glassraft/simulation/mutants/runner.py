@@ -50,6 +50,7 @@ def settings_for_mutant(rule: BrokenRule, seed: int) -> Settings:
         raft=raft,
         max_schedules=conditions.schedule_count,
         mixed_workload=conditions.mixed_workload,
+        named_maps=conditions.named_maps,
         client_loss_rate=loss,
         bounds=conditions.constant_overrides,
     )

@@ -220,6 +220,23 @@ class QueueAgainstModel(RuleBasedStateMachine):
                 self.queue.complete(job, token)
 
     @rule(
+        data=st.data(),
+        name=st.sampled_from(BATCHES),
+        checksum=st.sampled_from(["same", "same", "other"]),
+        parts=st.lists(st.tuples(st.integers(0, 2), st.lists(jobs, min_size=1, max_size=3)), max_size=3),
+        closes=st.booleans(),
+    )
+    def repeat_named_map(self, data: st.DataObject, name: str, checksum: str, parts: list[Any], closes: bool) -> None:
+        owner = data.draw(st.sampled_from([*self.job_ids[:2], ""]))
+        opened = self.queue.command("OpenBatch", commands.check_open_map_command(name, owner, checksum)).response
+        for position, items in parts if opened else ():
+            items = [item | {"batch": name} for item in items]
+            arguments = commands.check_submit_to_map_command(items, opened["batch"], owner, checksum, position)
+            self.queue.command("Submit", arguments)
+        if closes:
+            self.queue.command("CloseBatch", commands.check_close_job_batch_command(name))
+
+    @rule(
         queues=st.lists(st.sampled_from(QUEUES), min_size=1, unique=True),
         count=st.integers(1, 4),
         lease_ms=leases,

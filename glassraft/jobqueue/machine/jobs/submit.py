@@ -16,7 +16,7 @@ from glassraft.jobqueue.machine.jobs.edit_queued_job import JobChanges, apply_ch
 from glassraft.jobqueue.machine.rejections import reject_command
 from glassraft.jobqueue.machine.state_machine_versions import STATE_MACHINE_V3, STATE_MACHINE_V10
 from glassraft.jobqueue.machine.store import Job, Rejection, Store
-from glassraft.jobqueue.machine.workflows import dependencies, dependency_cycles, job_batches
+from glassraft.jobqueue.machine.workflows import dependencies, dependency_cycles, job_batches, named_maps
 from glassraft.jobqueue.machine.workflows.dependencies import DependencyLookup, NewJobDependencies
 from glassraft.jobqueue.payload_checksums import arguments_checksum
 from glassraft.jobqueue.states import READY, SCHEDULED, STATE_OF_NONEXISTENT_JOB, WAITING, check_transition
@@ -42,6 +42,8 @@ def submit(store: Store, arguments: dict[str, Any]) -> dict[str, Any] | Rejectio
         rejection = _check_submitter_fencing_token(store, *arguments["by"])
         if rejection is not None:
             return rejection
+    if named_maps.is_map_command(store, arguments):
+        return named_maps.submit_part(store, arguments, create_jobs)
     return create_jobs(store, arguments["jobs"])
 
 
