@@ -9,7 +9,7 @@ import inspect
 import logging
 import sys
 import threading
-from collections.abc import Awaitable, Callable, Iterable, Iterator
+from collections.abc import Awaitable, Callable, Collection, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass
@@ -229,19 +229,9 @@ def modules_with_hooks() -> list[str]:
     return list(dict.fromkeys(place.module for place in places if place.module in sys.modules))
 
 
-def describe_hooks() -> list[str]:
+def describe_hooks(excluded: Collection[object] = ()) -> list[str]:
     """Return a description of each registered hook that is the same in every process, such as "@before_job log"."""
-    return [f"@{each.kind} {name_of(each.function)}" for each in _registrations]
-
-
-def warn_of_missing_hooks(expected: Iterable[str]) -> None:
-    """Log a warning for each hook of the worker's process that importing the modules did not register here."""
-    for description in sorted(set(expected) - set(describe_hooks())):
-        LOGGER.warning(
-            "the hook %s is not registered in this job process, so it will not run: register it at the top level of "
-            "an importable module, or pass it to Worker",
-            description,
-        )
+    return [f"@{each.kind} {name_of(each.function)}" for each in _registrations if each.function not in excluded]
 
 
 # Starting and stopping a process

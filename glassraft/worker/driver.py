@@ -80,6 +80,11 @@ class WorkerDriver:
         self._stop_requests.append(events.StopRequested(immediately))
         self._wake_ups.put(None)
 
+    def fail(self, error: BaseException, *, immediately: bool) -> None:
+        """Request a shutdown, after which the worker raises the first such error."""
+        self.error = self.error or error
+        self.stop(immediately=immediately)
+
     def step(self, event: events.Event) -> None:
         """Pass an event to the core, and perform the resulting actions."""
         core = self._core
@@ -172,8 +177,7 @@ class WorkerDriver:
             try:
                 call()
             except BaseException as error:  # Stop the worker, which would otherwise appear healthy while doing nothing.
-                self.error = self.error or error
-                self.stop(immediately=True)
+                self.fail(error, immediately=True)
 
     def describe_load(self) -> dict[str, Any]:
         """Return the changing part of the worker's entry in the leader's list."""

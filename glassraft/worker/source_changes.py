@@ -57,7 +57,12 @@ class SourceChangeWarning:
 
     def __init__(self, task_modules: Collection[str]) -> None:
         self._versions = {file: read_file_version(file) for file in iter_application_files(task_modules)}
+        self._original_versions = tuple(self._versions.items())
         self._next_check_at = 0.0
+
+    def has_source_changed(self) -> bool:
+        """Return True if a file has changed since the worker was created. Any thread may call this."""
+        return any(read_file_version(file) != version for file, version in self._original_versions)
 
     def check_if_due(self) -> None:
         """Warn of the files that have changed since the worker was created, once per file."""

@@ -341,16 +341,6 @@ def test_hook_runs_once_if_it_is_registered_again_or_also_given_to_the_worker(tm
     assert seen == [2]
 
 
-def test_hook_that_a_job_process_lacks_causes_a_warning(caplog: pytest.LogCaptureFixture) -> None:
-    around_job(set_tenant)
-    in_worker = hooks.describe_hooks()
-    hooks.warn_of_missing_hooks(in_worker)
-    assert not caplog.records
-    remove_hook(set_tenant)
-    hooks.warn_of_missing_hooks(in_worker)
-    assert "the hook @around_job set_tenant is not registered" in caplog.text
-
-
 # Hooks of a process
 
 

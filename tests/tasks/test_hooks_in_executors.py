@@ -107,28 +107,6 @@ def test_executor_runs_hooks_in_one_loop_and_isolates_jobs(name: str, tmp_path: 
         assert [own[0], *set(own[1:-1]) - {"job", "task"}, own[-1]] == ["start", "stop"]
 
 
-def test_job_process_warns_of_a_hook_that_is_registered_under_the_main_guard(tmp_path: Path) -> None:
-    source = """
-import threading, glassraft
-
-def note(job): ...
-
-@glassraft.task
-def nothing(): ...
-
-if __name__ == "__main__":
-    glassraft.before_job(note)
-    with glassraft.JobQueue.embedded() as queue:
-        worker = glassraft.Worker(queue, concurrency=1, executor="processes")
-        thread = threading.Thread(target=worker.run)
-        thread.start()
-        queue.submit(nothing).result(60)
-        worker.stop()
-        thread.join()
-"""
-    assert "the hook @before_job note is not registered in this job process" in run_script(source, tmp_path)[1]
-
-
 def test_async_jobs_in_an_executor_have_their_own_loops_without_async_hooks(tmp_path: Path) -> None:
     source = """
 import json, threading, glassraft

@@ -17,9 +17,7 @@ def test_second_run_is_rejected(monkeypatch: pytest.MonkeyPatch) -> None:
             worker.run(burst=True)
 
 
-def test_task_under_the_name_of_another_causes_a_warning(caplog: pytest.LogCaptureFixture) -> None:
-    with JobQueue.embedded() as queue:
-        Worker(queue, {plus.name: plus})
-        assert caplog.text == ""
-        Worker(queue, {plus.name: sums_below})
-        assert f"jobs of {plus.name!r} will not run" in caplog.text
+@pytest.mark.parametrize("name", [plus.name, "unregistered"])
+def test_task_under_another_name_is_rejected(name: str) -> None:
+    with JobQueue.embedded() as queue, pytest.raises(BadArgument, match=f"jobs of '{name}' would not run"):
+        Worker(queue, {name: sums_below})

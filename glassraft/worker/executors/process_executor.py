@@ -28,6 +28,7 @@ from glassraft.worker.executors.child_processes import (
 from glassraft.worker.executors.execution import Execution
 from glassraft.worker.executors.sync_job_process import SyncJobProcess
 from glassraft.worker.queue_client_interface import LOGGER
+from glassraft.worker.registration_check import RegistrationMismatch
 from glassraft.worker.startup_checks import check_job_processes_can_start, check_main_guard
 
 
@@ -51,6 +52,7 @@ class ProcessRunner:
         self, slots: int, setup: JobProcessSetup, is_async: dict[str, bool], listener: OutcomeListener
     ) -> None:
         self.pools = plan_pools(slots, is_async)
+        self._listener = listener
         self._closed = threading.Event()
         self._lock = threading.Lock()
         self._threads: list[threading.Thread] = []
@@ -83,6 +85,8 @@ class ProcessRunner:
         abandoned = self._abandoned[process_id] = threading.Event()
         try:
             self._processes[process_id.pool].serve(process_id, report, abandoned)
+        except RegistrationMismatch as error:
+            self._listener.cannot_run_jobs(error)
         except ProcessStartError as error:
             report(ProcessFailed(process_id, str(error)))
         except Exception as error:  # Shared memory may be exhausted, for example.
