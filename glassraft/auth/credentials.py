@@ -128,7 +128,7 @@ _RPC_METHODS_BY_ACCESS_RIGHTS: Final[Mapping[tuple[AccessRight, ...], str]] = {
     "RunSchedule "
     "OpenBatch OpenMap SubmitToMap CloseBatch",
     _WORKER_RIGHTS: (
-        "Take Extend Complete CompleteMany Fail FailMany Release ReleaseMany TellTasks TellProblem TellEnd"
+        "Take Extend Complete CompleteMany Fail FailMany Release ReleaseMany TellTasks TellModules TellProblem TellEnd"
     ),
     _READ_RIGHTS: "Get List Why Stats Wait GetQueue GetSchedule ListSchedules GetBatch ListBatches GetBulk GetCluster "
     "TaskStats ListWorkers",

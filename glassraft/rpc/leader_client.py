@@ -53,7 +53,7 @@ timeout_cap_s_var = ContextVar("timeout cap", default=math.inf)
 """A limit on the timeout of the calls in this context until one succeeds. `AsyncJobQueue` sets it."""
 
 is_worker_claim_var = ContextVar("is worker claim", default=False)
-"""Whether a Take in this context comes from a `Worker`.
+"""Whether a Take in this context, or the TellModules before the first one, comes from a `Worker`.
 
 Such a call outlasts its timeout while data keeps moving, because abandoning the response can cost its jobs an attempt.
 The first one also fetches the members, so that the worker survives the loss of the only node that it was given.
@@ -108,7 +108,7 @@ class LeaderClient:
         """
         limit_s = min(self.timeout_s if timeout_s is None else timeout_s, timeout_cap_s_var.get())
         close_count = self._close_count
-        is_worker_claim = method == "Take" and is_worker_claim_var.get()
+        is_worker_claim = method in ("Take", "TellModules") and is_worker_claim_var.get()
         if is_worker_claim and not self._has_requested_members:
             self.refresh_members(self.known_nodes.leader or 0)
         started_at = time.monotonic()

@@ -16,6 +16,7 @@ from glassraft.service.queue_read_rpcs import QueueReadRpcHandlers, WaitingJobEx
 from glassraft.service.queue_write_rpcs import QueueWriteRpcHandlers
 from glassraft.service.replica_access import QueueBackend, parse_json_param, require_leader
 from glassraft.service.rpc_names import collect_rpc_handlers, rpc_name
+from glassraft.service.task_modules import check_task_modules
 from glassraft.service.worker_registry import check_task_names, check_worker_info
 
 WORKER_METHODS: Final = frozenset(
@@ -29,6 +30,7 @@ WORKER_METHODS: Final = frozenset(
         "Release",
         "ReleaseMany",
         "TellTasks",
+        "TellModules",
         "TellProblem",
         "TellEnd",
     }
@@ -98,16 +100,37 @@ class WorkerRegistryRpcHandlers:
         keeps it for 15 seconds, or until a call with "". `queues` and `about` are as in `Take`. Returns
         `{"worker"}`.
         """
+        worker = self._record_contact(worker, queues, about)
+        self._backend.workers.set_problem(worker, problem, time.monotonic())
+        return {"worker": worker}
+
+    @rpc_name("TellModules")
+    def register_modules(self, worker: str, queues: str, modules: str, age_s: float, about: str) -> dict[str, Any]:
+        """Report which modules define a worker's tasks, to find another task with the same name.
+
+        Call it before the first `Take`, and then every few seconds, for a new leader. `modules` is a JSON list of
+        `[module, path, tasks]`, such as `["shop.tasks", "srv.shop.tasks", ["ship"]]`. Two modules count as one if
+        their names or paths are equal, or each path ends with the other's name. `age_s` is the time since the first
+        call succeeded, or 0. `queues` and `about` are as in `Take`.
+
+        Returns `{"worker"}`. If an older worker that called within 15 seconds serves one of the queues with such a task
+        from another module, it also has `"conflict": {"worker", "queue", "task", "module", "other_module"}`, and the
+        caller must stop.
+        """
+        by_task = check_task_modules(parse_json_param(modules, "modules"))
+        worker = self._record_contact(worker, queues, about)
+        conflict = self._backend.workers.set_modules(worker, by_task, age_s, time.monotonic())
+        return {"worker": worker} if conflict is None else {"worker": worker, "conflict": conflict}
+
+    def _record_contact(self, worker: str, queues: str, about: str) -> str:
+        """Register the calling worker, and return its resolved name."""
         worker = self._names.resolve("worker", worker)
         requested = self._names.resolve_all("queue", parse_json_param(queues, "queues"))
         names = list(requested) if isinstance(requested, dict) else requested
         check_worker_and_queues(worker, names)
         info = check_worker_info(parse_json_param(about, "about"))
-        term = require_leader(self._backend)
-        now = time.monotonic()
-        self._backend.workers.record_contact(term, worker, now, info, names)
-        self._backend.workers.set_problem(worker, problem, now)
-        return {"worker": worker}
+        self._backend.workers.record_contact(require_leader(self._backend), worker, time.monotonic(), info, names)
+        return worker
 
     @rpc_name("TellTasks")
     def register_tasks(self, worker: str, tasks: str, queue: str, task: str) -> dict[str, Any]:

@@ -1,7 +1,8 @@
 """The leader's in-memory record of the workers, built from their requests to claim jobs and renew leases.
 
-A worker also reports its tasks after it receives a job that it cannot run. Nothing here is replicated. A new leader
-starts with no workers and learns of them all within seconds, including which of them are quiet (paused).
+A worker also reports its tasks' modules, and its tasks after it receives a job that it cannot run. Nothing here is
+replicated. A new leader starts with no workers and learns of them all within seconds, including which of them are quiet
+(paused).
 
 Replicating it would cause the only writes in an idle cluster, for data that is outdated within seconds.
 """
@@ -16,6 +17,7 @@ from glassraft.errors import BadArgument
 from glassraft.jobqueue.machine.dispatch.job_wait_reasons import QueueWorkerAvailability
 from glassraft.jobqueue.machine.dispatch.worker_task_matching import SupportedTasks
 from glassraft.jobqueue.validators import check_name, reject_unknown_options, short_repr
+from glassraft.service.task_modules import ModulesByTask, find_conflicting_task
 
 WORKER_EXPIRY_S: Final = 300.0
 """Seconds without contact after which a worker is removed from the registry."""
@@ -43,6 +45,9 @@ _MAX_WORKER_INFO_FIELD_LENGTH: Final = 200
 PROBLEM_EXPIRY_S: Final = 15.0
 """Seconds for which a worker's problem is listed, unless the worker repeats it."""
 _MAX_PROBLEM_LENGTH: Final = 300
+
+NAME_CONFLICT_EXPIRY_S: Final = 15.0
+"""Seconds without contact after which a worker no longer keeps out those that have other tasks with the same names."""
 
 MAX_TASKS_PER_WORKER: Final = 10_000
 KNOWN_TASKS_CACHE_TTL_S: Final = 1.0
@@ -81,9 +86,18 @@ class _WorkerRecord:
     """The tasks that the worker can run, or None if it has not reported them and may run any."""
     problem: str = ""
     problem_expires_at: float = 0.0
+    modules: ModulesByTask | None = None
+    started_at: float = 0.0
+    """The time since which the worker has run with `modules`, also under earlier leaders."""
 
     def find_problem(self, now: float) -> str:
         return self.problem if now < self.problem_expires_at else ""
+
+    def find_queue_served_before(self, other: "_WorkerRecord", now: float) -> str:
+        """Return a queue that this worker still serves, and served before the other one did, or ""."""
+        if now - self.last_contact_at > NAME_CONFLICT_EXPIRY_S or self.started_at > other.started_at:
+            return ""
+        return min(set(self.queues).intersection(other.queues), default="")
 
 
 def _union_of_tasks(workers: Iterable[_WorkerRecord]) -> frozenset[str] | None:
@@ -123,6 +137,7 @@ class WorkerRegistry:
                 record.incarnations = (*record.incarnations[-3:], incarnation)
                 record.is_quiet = info.get("quiet", False)
                 record.tasks = None
+                record.modules = None
                 record.problem = ""
             record.last_contact_at = now
             record.queues = record.queues if queues is None else queues
@@ -138,6 +153,31 @@ class WorkerRegistry:
                 record.tasks = next(equal_sets, tasks)  # workers with the same tasks share one set, to save memory
                 self._tasks_by_queue.clear()
             return record is not None
+
+    def set_modules(self, worker: str, modules: ModulesByTask, age_s: float, now: float) -> dict[str, str] | None:
+        """Record the modules of a registered worker's tasks, or else return its conflict with an older worker."""
+        with self._lock:
+            record = self._workers.get(worker)
+            if record is None:
+                return None
+            # Workers with equal modules share one mapping, which saves memory and comparisons.
+            distinct = {id(each.modules): each.modules for each in self._workers.values() if each.modules}.values()
+            modules = next((each for each in distinct if each == modules), modules)
+            conflicting = {id(each): task for each in distinct if (task := find_conflicting_task(modules, each))}
+            record.modules = None
+            record.started_at = now - age_s
+            for name, other in self._workers.items():
+                task = conflicting.get(id(other.modules))
+                if task and other.modules and (queue := other.find_queue_served_before(record, now)):
+                    return {
+                        "worker": name,
+                        "queue": queue,
+                        "task": task,
+                        "module": modules[task].name,
+                        "other_module": other.modules[task].name,
+                    }
+            record.modules = modules
+            return None
 
     def set_problem(self, worker: str, problem: str, now: float) -> None:
         """Record why a registered worker cannot start jobs, or "" if it can."""

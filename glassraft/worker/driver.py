@@ -24,6 +24,7 @@ from glassraft.worker.executors.execution import Execution
 from glassraft.worker.lease_renewal_process import LeaseRenewalProcess
 from glassraft.worker.queue_client_interface import LOGGER
 from glassraft.worker.queue_requests import QueueRequests
+from glassraft.worker.task_name_check import TaskNameConflict
 
 MAX_SLEEP_S: Final = 0.5
 """Maximum seconds for which `run` sleeps. On Windows, a waiting thread handles no signals."""
@@ -67,6 +68,8 @@ class WorkerDriver:
         while self._core.phase is not Phase.STOPPED:
             self.step(events.Tick())
             on_wake_up()
+            if self._requests.name_check.begin_repeat_if_due():
+                self._calls["report"].put(self._repeat_name_check)
             with self._lock:
                 self._sleeps_until = min(self._core.wake_at, time.monotonic() + MAX_SLEEP_S)
             with suppress(Empty):
@@ -166,11 +169,21 @@ class WorkerDriver:
                 response = request()
             except DamagedQueue:  # No retry can succeed.
                 raise
+            except TaskNameConflict as error:  # It precedes the first claim.
+                self.fail(error, immediately=False)
+                response = events.Claimed([])
             except GlassraftError as error:
                 response = failed(error)
             self.step(response)
 
         self._calls[thread].put(send)
+
+    def _repeat_name_check(self) -> None:
+        if self._core.phase is Phase.WORKING:  # A later report could register the worker again after it has exited.
+            try:
+                self._requests.repeat_name_check(self.describe_load())
+            except TaskNameConflict as error:
+                self.fail(error, immediately=False)
 
     def _serve(self, calls: "SimpleQueue[Callable[[], object] | None]") -> None:
         while (call := calls.get()) is not None:

@@ -93,6 +93,7 @@ def call_worker_methods(client: StdlibClient) -> None:
     assert client.call("QuietWorker", "w1", False)
     assert client.call("TellTasks", "w1", '["a", "b"]', "default", "c") == {"others": False, "at_once": True}
     assert client.call("TellProblem", "w1", '["default"]', "", "{}") == {"worker": "w1"}
+    assert client.call("TellModules", "w1", '["default"]', '[["m", "srv.m", ["a"]]]', 0.0, "{}") == {"worker": "w1"}
     assert client.call("TellEnd", "w1", "") == {"worker": "w1"}
     for method, more in (("FailMany", ["it broke", "", False]), ("ReleaseMany", [0])):
         [response] = json.loads(client.call(method, json.dumps([["c16j00", 1, *more]]))["jobs"])

@@ -31,7 +31,7 @@ METHODS_BY_SECTION = {
     },
     "workers": {
         "Running jobs": "Take Extend Complete CompleteMany Fail FailMany Release ReleaseMany",
-        "Managing workers": "ListWorkers QuietWorker TellTasks TellProblem TellEnd",
+        "Managing workers": "ListWorkers QuietWorker TellTasks TellModules TellProblem TellEnd",
     },
     "tools": {"Inspecting a node": "Ping Founders State Events Entries Scrub"},
     "administration": {
