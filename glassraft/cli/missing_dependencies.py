@@ -12,7 +12,7 @@ def reject_missing_dependencies(queue: JobQueue, name: str, lines: Sequence[JobL
     """Raise `BadArgument` if a job needs a dependency that its export marks as deleted and that the cluster lacks.
 
     `lines` holds the jobs that remain to be submitted, and `after` refers to the first of them as `first_position`.
-    Jobs with a key are exempt, because the cluster ignores their dependencies if another job holds the key.
+    Jobs with a key are exempt, because the key's holder may have the same dependencies, which then need not exist.
     """
     suspects = {
         position: line

@@ -25,8 +25,8 @@ from glassraft.tasks.job_specs import duration_to_ms, has_dependencies_by_list_i
 def can_coalesce_submission(spec: Mapping[str, Any]) -> bool:
     """Return whether a job means the same in a list of unrelated jobs as it does alone.
 
-    A position in `after` would refer to another caller's job. A rejected key conflict, such as an attempt to replace
-    a job of another task, would reject the other jobs too.
+    A position in `after` would refer to another caller's job. A refusal would make all callers send their jobs again,
+    and a replacement depends on the order of the calls.
     """
     return spec.get("on_conflict") in (None, "return") and not has_dependencies_by_list_index(spec)
 

@@ -18,6 +18,7 @@ from glassraft.tasks.job_specs import (
     JobSpec,
     TaskCallSpec,
     normalise_job_spec,
+    reject_map_with_key,
     reject_submitted_jobs,
     resolve_django_task,
 )
@@ -110,6 +111,7 @@ def group(*jobs: JobSpec, then: JobSpec | None = None, queue: "JobQueue | None" 
 
     Raises:
         BadArgument: A spec is malformed, or `then` is given and the group does not fit into one command.
+        Fault: `key_held` if a held key would change the order of the results that `then` receives.
         NoQueue: `queue` is None and no default queue is set.
     """
     submitted = (queue or default_queue()).submit_many(build_group_specs(jobs, then))
@@ -159,7 +161,7 @@ def map(
         The jobs, their batch and the `then` job.
 
     Raises:
-        BadArgument: `task` is not a task, or an item does not fit its signature.
+        BadArgument: `task` is not a task or has a `key`, or an item does not fit its signature.
         Fault: `batch_closed` if a closed batch has this name, and the caller may not repeat it. `bad_argument` if
             another job began the map, or if a repeat differs in the number or order of the jobs, or in their tasks,
             arguments, queues or partitions.
@@ -169,6 +171,7 @@ def map(
     task = resolve_django_task(task)
     if not hasattr(task, "spec"):  # `from glassraft import *` shadows the built-in `map`.
         raise BadArgument(f"map needs a task, not {task!r}; Python's built-in map is available as builtins.map")
+    reject_map_with_key(task)
     if then is not None:  # Capture or reject it before any submission.
         then = copy_job_spec(encode_job_arguments(normalise_job_spec(then)))
     target = queue or default_queue()

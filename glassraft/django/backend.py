@@ -20,7 +20,7 @@ from glassraft.jobqueue.ids import is_deferred_id
 from glassraft.jobqueue.validators import SizeLimits, TooLarge
 from glassraft.rpc.xmlrpc_faults import Fault
 from glassraft.tasks.job_handle import Job
-from glassraft.tasks.job_specs import job_to_wire, merge_options
+from glassraft.tasks.job_specs import job_to_wire, merge_shared_options
 from glassraft.tasks.options import check_options
 from glassraft.tasks.registry import TASKS
 
@@ -74,10 +74,11 @@ class Backend(tasks_api.BaseTaskBackend):
 
         Raises:
             InvalidTask: The task or one of its options is invalid.
-            BadArgument: The arguments do not fit the task's signature.
+            BadArgument: The arguments do not fit the task's signature, or the task's options require a key.
             TypeError: An argument is not JSON-serializable.
         """
         self.validate_task(task)
+        self.settings.check_key_is_given(task)
         name = task_name(task)
         TASKS[name].check_call(args, kwargs)
         call = {
@@ -86,7 +87,7 @@ class Backend(tasks_api.BaseTaskBackend):
             "kwargs": {keyword: _normalise_argument(name, keyword, value) for keyword, value in kwargs.items()},
         }
         # The registered defaults may be another backend's, so None cancels those that do not apply to this call.
-        return dict.fromkeys(TASKS[name].job_options) | merge_options(
+        return dict.fromkeys(TASKS[name].job_options) | merge_shared_options(
             stored_options(self.settings.options_for(task)), call
         )
 

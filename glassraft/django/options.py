@@ -12,7 +12,7 @@ from glassraft.client.client import DEFAULT_TIMEOUT_S
 from glassraft.django import tasks_api
 from glassraft.errors import BadArgument
 from glassraft.tasks.argument_copies import copy_plain_containers
-from glassraft.tasks.job_specs import drop_alternatives
+from glassraft.tasks.job_specs import OPTIONS_REQUIRING_UNIQUE_KEY, drop_alternatives
 from glassraft.tasks.options import check_options
 from glassraft.tasks.registry import TASKS, Submittable
 from glassraft.tasks.task_definition_location import MAIN_MODULE_NAMES
@@ -92,6 +92,13 @@ class BackendOptions:
             handler_options = stored_options(self._merge_options(handler))
             options["on_dead"] = Submittable(task_name(handler), handler.func, handler_options)
         return options
+
+    def check_key_is_given(self, task: Any) -> None:
+        """Raise `BadArgument` if a task's own options require a key, and it has none. `JOB_OPTIONS` need none."""
+        own = {**self.job_options_by_task.get(task_name(task), {}), **getattr(task, "job_options", {})}
+        for name in OPTIONS_REQUIRING_UNIQUE_KEY:
+            if own.get(name) is not None and self._merge_options(task).get("key") is None:
+                raise BadArgument(f"task {task_name(task)}: {name} requires a key: call using(key=...)")
 
     def _merge_options(self, task: Any) -> dict[str, Any]:
         options = _override(DEFAULT_JOB_OPTIONS, self.job_options)

@@ -69,9 +69,12 @@ def test_skipped_job_is_exempt(exported: list[Any], submit: Run) -> None:
 
 
 def test_job_with_a_key_is_exempt(exported: list[Any], submit: Run, queue: JobQueue) -> None:
-    queue.submit("load", key="held")
-    exported[1]["key"] = "held"
-    assert submit(exported)[0] == 0
+    first = queue.submit("extract")
+    holder = queue.submit("load", after=[first], key="held", unique_for="1h")
+    queue.cancel(first)
+    queue.wait([holder], 30)
+    queue.purge(first)
+    assert submit([exported[0], queue.get(holder)])[0] == 0
 
 
 @pytest.mark.parametrize("is_batch", [False, True])

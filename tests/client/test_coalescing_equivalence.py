@@ -14,7 +14,7 @@ from typing import Any
 
 import pytest
 
-from glassraft import GlassraftError, JobQueue
+from glassraft import Fault, GlassraftError, JobQueue
 from glassraft.client import coalescer_base
 from glassraft.client.coalescer_base import RequestCoalescer
 from glassraft.client.job_rpc_coalescers import JobClaimCoalescer, JobCompletionCoalescer, SubmitCoalescer
@@ -206,3 +206,15 @@ def test_job_that_ends_at_once_does_not_swallow_another_with_its_key() -> None:
             lambda queue, _: queue.submit("t", 2, key="k").how,
         ]
     )
+
+
+def test_key_of_another_task_rejects_only_its_own_caller() -> None:
+    with prepared_queue() as (queue, jobs):
+        calls: Sequence[Call] = [
+            lambda queue, _: queue.submit("t", 1).how,
+            lambda queue, _: queue.submit("other", 2, key="held").how,
+            lambda queue, _: queue.submit("t", 3, key="held").how,
+        ]
+        outcomes = CoalescedRun(queue).run([partial(outcome_of, call, queue, jobs) for call in calls])
+        assert outcomes == ["new", (Fault, "key_held"), "existing"]
+        assert len(queue.list()["jobs"]) == len(jobs) + 1

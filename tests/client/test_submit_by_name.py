@@ -10,11 +10,11 @@ import pytest
 from glassraft import AsyncJobQueue, JobQueue, task
 from glassraft.cli import main, options
 from glassraft.errors import NoQuorum
-from glassraft.tasks.job_specs import merge_options
+from glassraft.tasks.job_specs import merge_shared_options
 from glassraft.tasks.registry import TASKS
 
 
-@task(name="by name", queue="slow", timeout="1m", start_within=60, unique_for=5, tags=["t"], on_dead="by name")
+@task(name="by name", queue="slow", timeout="1m", start_within=60, tags=["t"], on_dead="by name")
 def by_name(number: int) -> None:
     """Never runs in these tests."""
 
@@ -30,7 +30,7 @@ def test_submit_by_name_applies_task_options(queue: JobQueue) -> None:
     jobs = [
         queue.submit("by name", 1, priority=5),
         *queue.submit_many([("by name", [1]), {"task": "by name", "args": [1]}]),
-        queue.submit("by name", 1, queue="fast", deadline=deadline, key="k"),
+        queue.submit("by name", 1, queue="fast", deadline=deadline),
         queue.submit("by name", 1, on_dead="another"),
     ]
     found = [queue.get(job) for job in jobs]
@@ -38,7 +38,6 @@ def test_submit_by_name_applies_task_options(queue: JobQueue) -> None:
     assert {job["timeout_ms"] for job in found} == {60_000}
     assert found[0]["priority"] == 5
     assert found[3]["deadline_ms"] == round(deadline * 1_000)  # It overrides the task's `start_within`.
-    assert [job.get("unique_for_ms") for job in found] == [None, None, None, 5_000, None]
     own = {"task": "by name", "queue": "slow", "timeout_ms": 60_000, "start_within_ms": 60_000, "tags": ["t"]}
     assert [job["on_dead"] for job in found] == [own] * 4 + [{"task": "another"}]
 
@@ -49,16 +48,16 @@ def test_schedule_by_name_applies_task_options(queue: JobQueue) -> None:
     assert (job["queue"], job["timeout_ms"], job["priority"]) == ("slow", 60_000, 2)
 
 
-def test_merge_options_drops_defaults_that_conflict_with_overrides() -> None:
+def test_merge_shared_options_drops_defaults_that_conflict_with_overrides() -> None:
     defaults = {"delay": 1, "start_within": 2, "unique_for": 3}
-    assert merge_options(defaults, {"at": 5}) == {"at": 5, "start_within": 2}
-    assert merge_options(defaults, {"deadline": 5, "key": "k"}) == {
+    assert merge_shared_options(defaults, {"at": 5}) == {"at": 5, "start_within": 2}
+    assert merge_shared_options(defaults, {"deadline": 5, "key": "k"}) == {
         "delay": 1,
         "deadline": 5,
         "unique_for": 3,
         "key": "k",
     }
-    assert merge_options(defaults, {"unique_for": 4}) == {
+    assert merge_shared_options(defaults, {"unique_for": 4}) == {
         "delay": 1,
         "start_within": 2,
         "unique_for": 4,

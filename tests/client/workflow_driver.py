@@ -134,7 +134,8 @@ class RandomUser:
         except Fault as fault:
             is_gone = self.view.deleted.intersection(graph[0])
             may_be_cycle = "batch" in specs[0] and any(graph)
-            if not (is_gone or may_be_cycle):
+            is_linked = "batch" in specs[0] or any(graph)
+            if not (is_gone or may_be_cycle or (fault.name == "key_held" and is_linked)):
                 raise
             self.record(Call(f"submit_many({specs}) raises {fault.name}"))
             return

@@ -161,7 +161,7 @@ def test_correction_of_a_job_that_waits_for_a_retry_runs_once(queue, clock, effe
 
 
 def test_chain_that_is_submitted_twice_runs_each_step_once(record, effects):
-    recipe = read_section("deduplication.md", "Caveats")
+    recipe = read_section("deduplication.md", "Keys in workflows")
     first, second = (record.options(key=f"step {step}", unique_for="1d") for step in (1, 2))
     if "Each step of a chain needs its own key and `unique_for`" not in recipe:
         second = record

@@ -51,6 +51,17 @@ def reuse_key_while_running(queue: CheckedQueue) -> None:
     queue.complete(job, token)
 
 
+def reuse_key_for_another_task(queue: CheckedQueue) -> None:
+    queue.submit("ship", key="k")
+    queue.command("Submit", commands.check_submit_jobs_command([{"task": "invoice", "key": "k"}]))
+
+
+def reuse_key_with_a_dependency(queue: CheckedQueue) -> None:
+    queue.submit("ship", key="k")
+    chain = [{"task": "pay"}, {"task": "ship", "key": "k", "after": [0]}]
+    queue.command("Submit", commands.check_submit_jobs_command(chain))
+
+
 def cancel_and_let_lease_expire(queue: CheckedQueue) -> None:
     queue.submit()
     job, token = queue.take_one(lease_ms=1_000)
@@ -183,6 +194,8 @@ SCRIPTS = [
     Script(take_round_robin, "turns-forgotten", ("turns",)),
     Script(retry_then_reuse_key, "retry-forgets-the-key", ("keys_returned",)),
     Script(reuse_key_while_running, "key-freed-at-the-start", ("keys_returned",)),
+    Script(reuse_key_for_another_task, "any-holder-is-returned", ("keys_of_other_work",)),
+    Script(reuse_key_with_a_dependency, "holder-skips-dependencies", ("keys_of_other_workflows",)),
     Script(cancel_and_let_lease_expire, "cancel-forgotten-when-the-lease-ends", ("stopped",)),
     Script(cancel_and_fail, "failed-after-cancel-is-tried-again", ("stopped",)),
     Script(cancel_and_release, "released-after-cancel-is-ready", ("stopped",)),

@@ -255,7 +255,7 @@ def _check_options(item: Any) -> dict[str, Any]:
     if "deadline_ms" in job and "start_within_ms" in job:
         raise BadArgument("a job may have deadline_ms or start_within_ms, but not both")
     if "key" not in job and ("unique_for_ms" in job or "on_conflict" in job):
-        raise BadArgument("unique_for_ms and on_conflict require a key")
+        raise BadArgument(f"unique_for and on_conflict require a key: give the job of task {job['task']!r} one")
     if is_debounced(job):
         _check_debounce_options(job)
     elif "max_wait_ms" in job:

@@ -40,6 +40,16 @@ class QueueRules:
         """Return whether a job's deadline has been reached. No attempt starts at or after the deadline."""
         return deadline_ms is not None and now_ms >= deadline_ms
 
+    # Keys
+
+    def key_is_for_same_work(self, holder: tuple[str, str | None], submitted: tuple[str, str | None]) -> bool:
+        """Return whether a key's holder and a submitted job have the same task and partition."""
+        return holder == submitted
+
+    def key_holder_is_in_workflow(self, *, is_in_batch: bool, has_dependencies: bool) -> bool:
+        """Return whether a key's holder has the batch and the dependencies that a submitted job asks for."""
+        return is_in_batch and has_dependencies
+
     # Dependencies
 
     def has_more_dependencies(self, waits_for: int) -> bool:

@@ -319,6 +319,11 @@ CREATE TABLE counts (
 VERSION_12_TABLES_SQL: Final = """
 ALTER TABLE jobs ADD COLUMN due_ms INTEGER;
 
+ALTER TABLE keys ADD COLUMN holder_task TEXT;
+ALTER TABLE keys ADD COLUMN holder_partition TEXT;
+ALTER TABLE keys ADD COLUMN holder_batch INTEGER;
+ALTER TABLE keys ADD COLUMN holder_after TEXT;
+
 CREATE TABLE maps (                     -- see workflows/named_maps.py
     batch INTEGER PRIMARY KEY,
     owner INTEGER,                      -- the job that submits the map, or NULL
@@ -334,7 +339,9 @@ CREATE TABLE map_parts (
     PRIMARY KEY (batch, stop)
 ) WITHOUT ROWID;
 """
-"""What state machine version 12 adds to the tables. `jobs.due_ms` is the time for which a schedule submitted a job."""
+"""What state machine version 12 adds to the tables. `jobs.due_ms` is the time for which a schedule submitted a job.
+The `holder_` columns describe a key's holder once its own rows are deleted (jobs/unique_keys.py).
+"""
 
 CREATE_CHECKSUM_TRIGGER_SQL: Final = """
 CREATE TRIGGER IF NOT EXISTS reset_outdated_checksum AFTER UPDATE OF args, kwargs ON arguments
@@ -354,6 +361,12 @@ SELECT_LATER_JOBS_PRUNE_TIME_SQL: Final = (
     "(SELECT prune_ms FROM jobs AS later NOT INDEXED WHERE id > jobs.id AND prune_ms IS NOT NULL ORDER BY id LIMIT 1)"
 )
 """SQL expression for a succeeded job's deletion time, when consecutive jobs store it only in their last row."""
+
+KEY_HOLDER_COLUMNS_SQL: Final = (
+    "task, partition, batch,"
+    " (SELECT group_concat(after) FROM dependencies INDEXED BY dependencies_of_jobs WHERE job = jobs.id)"
+)
+"""SQL expressions for the details of a job that decide whether it can stand in for another with the same key."""
 
 WRITE_STATEMENTS: Final[Mapping[str, str]] = {
     "plain job": "INSERT INTO jobs (id, state, queue, task, priority, submitted_ms, at_ms, max_attempts,"
@@ -416,6 +429,8 @@ WRITE_STATEMENTS: Final[Mapping[str, str]] = {
     " WHERE job = ?",
     "key": "INSERT INTO keys (queue, key, job, free_ms) VALUES (?,?,?,?)",
     "key free at": "UPDATE keys SET free_ms = ? WHERE queue = ? AND key = ?",
+    "key outlives job": "UPDATE keys SET (holder_task, holder_partition, holder_batch, holder_after) ="
+    f" (SELECT {KEY_HOLDER_COLUMNS_SQL} FROM jobs WHERE id = keys.job) WHERE job BETWEEN ? AND ?",
     "key gone": "DELETE FROM keys WHERE queue = ? AND key = ? AND job = ?",
     "job linked": "UPDATE jobs SET linked = 1 WHERE id = ?",
     "job delayed": "UPDATE jobs SET delay_ms = ? WHERE id = ?",

@@ -25,6 +25,9 @@ BULK_OPERATION_TAG: Final = "nightly"
 TENANT_NAMES: Final = ("ada", "bob", "cyd")
 """The tenants (queue partitions) to which simulated jobs belong. Some jobs have none."""
 
+TENANT_BY_KEY: Final = dict(zip(UNIQUENESS_KEYS, TENANT_NAMES, strict=False))
+"""The tenant of most jobs with a key, so that they are duplicates. The last tenant's jobs conflict with them."""
+
 JOB_TIMEOUT_MS: Final = 1_000
 """The minimum job timeout, in milliseconds. The state machine ends an attempt that overruns it by ten seconds."""
 
@@ -45,6 +48,8 @@ def add_random_options(random: Random, job: dict[str, Any]) -> None:
         job["tags"] = [BULK_OPERATION_TAG]
     if random.random() < 0.6:
         job["partition"] = random.choice(TENANT_NAMES)
+    if "key" in job and job.get("partition") != TENANT_NAMES[-1]:
+        job["partition"] = TENANT_BY_KEY[job["key"]]
     if random.random() < 0.08:
         job["timeout_ms"] = JOB_TIMEOUT_MS
 

@@ -197,6 +197,26 @@ class FreesUniqueKeyWhenJobStarts(Store):
 
 
 @register_mutant(
+    GUARANTEES_DOC_PAGE, "A key stands for one task", MIXED_WORKLOAD_RUN_SETTINGS, name="any-holder-is-returned"
+)
+class ReturnsKeyHolderOfOtherWork(QueueRules):
+    """Mutant that returns a key's holder even if it has another task or partition, so the submitted job never runs."""
+
+    def key_is_for_same_work(self, holder: tuple[str, str | None], submitted: tuple[str, str | None]) -> bool:
+        return True
+
+
+@register_mutant(
+    GUARANTEES_DOC_PAGE, "A key keeps a workflow intact", MIXED_WORKLOAD_RUN_SETTINGS, name="holder-skips-dependencies"
+)
+class ReturnsKeyHolderOutsideWorkflow(QueueRules):
+    """Mutant that returns a key's holder even if it lacks the submitted job's dependencies, so it may run too early."""
+
+    def key_holder_is_in_workflow(self, *, is_in_batch: bool, has_dependencies: bool) -> bool:
+        return is_in_batch
+
+
+@register_mutant(
     GUARANTEES_DOC_PAGE, "One unfinished job per key", MIXED_WORKLOAD_RUN_SETTINGS, name="retry-forgets-the-key"
 )
 class LosesUniqueKeyOnManualRetry(Store):

@@ -211,6 +211,13 @@ class Options(QueueTestCase):
         first, second = (tasks.add.using(key="sum").enqueue(n, n) for n in (1, 2))
         assert (second.id, second.args) == (first.id, [1, 1])
 
+    def test_unique_for_requires_a_key_unless_it_is_set_for_all_tasks(self):
+        with pytest.raises(BadArgument, match="unique_for requires a key"):
+            tasks.add.using(unique_for=60).enqueue(1, 2)
+        with override_settings(TASKS=backend_with(JOB_OPTIONS={"unique_for": 60})):
+            assert "unique_for_ms" not in self.queue.get(tasks.add.enqueue(1, 2).id)
+            assert self.queue.get(tasks.add.using(key="k").enqueue(1, 2).id)["unique_for_ms"] == 60_000
+
     def test_give_up_on_ends_retries(self):
         assert self.finished(tasks.give_up.enqueue()).attempts == 1
 

@@ -228,7 +228,8 @@ def test_cycle_is_detected_after_many_acyclic_items(queue: QueueDriver) -> None:
     }
 
 
-def test_existing_key_holder_is_not_added_to_batch(queue: QueueDriver) -> None:
+def test_existing_key_holder_is_not_added_to_batch_before_version_12(queue: QueueDriver) -> None:
+    queue.set_version(11)
     open_batch(queue)
     holder = queue.submit(key="k")
     assert queue.submit(key="k", batch="b") == holder

@@ -83,7 +83,9 @@ labels = st.fixed_dictionaries(
     {},
     optional={
         "tags": st.lists(st.sampled_from(["red", "blue"]), min_size=1, max_size=2, unique=True),
-        "on_dead": st.sampled_from(["alert", {"task": "alert", "args": [7], "queue": "a", "delay_ms": 1_000}]),
+        "on_dead": st.sampled_from(
+            ["alert", {"task": "alert", "key": "k"}, {"task": "alert", "args": [7], "queue": "a", "delay_ms": 1_000}]
+        ),
     },
 )
 labelled_jobs = st.builds(lambda job, more: job | more, plain_jobs, labels)

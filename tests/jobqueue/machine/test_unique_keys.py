@@ -12,7 +12,7 @@ from tests.support.queue_driver import SESSION, QueueDriver
 
 
 def submit_items(queue: QueueDriver, *items: dict[str, Any]) -> dict[str, Any]:
-    outcome = queue.command("Submit", commands.check_submit_jobs_command([{"task": "t", **item} for item in items]))
+    outcome = queue.command("Submit", commands.check_submit_jobs_command([{"task": "task", **each} for each in items]))
     assert outcome.response is not None
     return outcome.response
 
@@ -30,7 +30,8 @@ def test_key_is_unique_per_queue(queue: QueueDriver) -> None:
     assert queue.submit(key="k") != queue.submit(key="k", queue="other")
 
 
-def test_key_is_unique_across_partitions(queue: QueueDriver) -> None:
+def test_key_is_unique_across_partitions_before_version_12(queue: QueueDriver) -> None:
+    queue.set_version(11)
     first = queue.submit(key="k", partition="ada")
     assert submit_items(queue, {"key": "k", "partition": "eve"}) == {"jobs": [first], "how": ["existing"]}
 
@@ -84,7 +85,7 @@ def test_last_replacement_wins_if_key_repeats_in_one_command(
     queue: QueueDriver, first_policy: str, is_held: bool
 ) -> None:
     if is_held:
-        queue.submit("t", key="k", args=[0])
+        queue.submit(key="k", args=[0])
     response = submit_items(
         queue,
         {"key": "k", "args": [1], "on_conflict": first_policy, "start_within_ms": 500},
@@ -101,7 +102,8 @@ def test_last_replacement_wins_if_key_repeats_in_one_command(
     assert (details["state"], details["args"], details["priority"]) == ("ready", [3], 5)
 
 
-def test_replace_leaves_job_of_different_task_from_the_same_command_unchanged(queue: QueueDriver) -> None:
+def test_replace_returns_other_task_of_the_same_command_before_version_12(queue: QueueDriver) -> None:
+    queue.set_version(11)
     other_task = {"task": "remind", "key": "k", "args": [2], "on_conflict": "replace"}
     response = submit_items(queue, {"key": "k", "args": [1]}, other_task)
     [job] = set(response["jobs"])
@@ -129,7 +131,7 @@ def test_first_item_wins_if_key_repeats_in_one_command_before_version_10(queue: 
 
 def test_replace_updates_arguments_and_start_time_of_unclaimed_holder(queue: QueueDriver) -> None:
     """This is debouncing: the last submission within the delay is the one that runs."""
-    job = queue.submit("t", key="k", args=[1], delay_ms=1_000)
+    job = queue.submit(key="k", args=[1], delay_ms=1_000)
     queue.pass_time(900)
     again = {"key": "k", "args": [2], "delay_ms": 1_000, "priority": 3, "on_conflict": "replace"}
     assert submit_items(queue, again) == {"jobs": [job], "how": ["replaced"]}
@@ -145,7 +147,7 @@ def test_replace_updates_arguments_and_start_time_of_unclaimed_holder(queue: Que
 
 def test_on_conflict_refuse_rejects_whole_command(queue: QueueDriver) -> None:
     job = queue.submit(key="k")
-    items = [{"task": "t"}, {"task": "t", "key": "k", "on_conflict": "refuse"}]
+    items = [{"task": "t"}, {"task": "task", "key": "k", "on_conflict": "refuse"}]
     outcome = queue.command("Submit", commands.check_submit_jobs_command(items), SESSION, 1, 1)
     assert outcome.rejection is not None
     assert outcome.rejection.code_name == "key_held"
@@ -260,7 +262,7 @@ def test_invalid_update_is_rejected(change: Any) -> None:
 
 def test_replace_does_not_change_previously_claimed_job(queue: QueueDriver) -> None:
     """An external store that deduplicates by job ID would skip the replaced arguments."""
-    job = queue.submit("t", key="k", args=["invoice A"])
+    job = queue.submit(key="k", args=["invoice A"])
     queue.fail(*queue.take_one())
     assert queue.state(job) == "scheduled"
     again = {"key": "k", "args": ["invoice B"], "on_conflict": "replace"}
@@ -270,14 +272,14 @@ def test_replace_does_not_change_previously_claimed_job(queue: QueueDriver) -> N
 
 def test_completion_passes_key_to_follow_up_job(queue: QueueDriver) -> None:
     """A job that resubmits itself with the same key forms a loop whose runs never overlap."""
-    queue.submit(key="poll")
+    queue.submit("poll", key="poll")
     for on_conflict in ("return", "refuse", "replace"):
         job, token = queue.take_one()
         items = [{"task": "poll", "key": "poll", "on_conflict": on_conflict}]
         [response] = queue.execute_items("Complete", commands.check_complete_jobs_command([[job, token, None, items]]))
         assert response["state"] == "succeeded"
         [following] = [each["id"] for each in queue.reader.list_jobs(state="ready")["jobs"]]
-        assert submit_items(queue, {"key": "poll"}) == {"jobs": [following], "how": ["existing"]}
+        assert submit_items(queue, {"task": "poll", "key": "poll"}) == {"jobs": [following], "how": ["existing"]}
 
 
 def test_job_keeps_key_if_completion_is_rejected(queue: QueueDriver) -> None:
@@ -293,7 +295,7 @@ def test_key_with_unique_for_is_not_passed_to_follow_up_job(queue: QueueDriver) 
     job = queue.submit(key="k", unique_for_ms=5_000)
     _, token = queue.take_one()
     [response] = queue.execute_items(
-        "Complete", commands.check_complete_jobs_command([[job, token, None, [{"task": "t", "key": "k"}]]])
+        "Complete", commands.check_complete_jobs_command([[job, token, None, [{"task": "task", "key": "k"}]]])
     )
     assert response["state"] == "succeeded"
     assert queue.machine.job_counts_by_state()["ready"] == 0
@@ -341,7 +343,7 @@ def test_duplicate_submission_ignores_missing_dependency_and_closed_batch(queue:
     """An outbox may resubmit a job long after its dependencies were deleted and its batch was closed."""
     queue.command("OpenBatch", commands.check_open_job_batch_command("b"))
     first = queue.submit()
-    chain = [{"task": "t", "key": "k", "after": [first], "batch": "b", "unique_for_ms": 30 * DAY_MS}]
+    chain = [{"task": "task", "key": "k", "after": [first], "batch": "b", "unique_for_ms": 30 * DAY_MS}]
     [job] = queue.submit_many(chain)
     for _ in range(2):
         queue.complete(*queue.take_one())

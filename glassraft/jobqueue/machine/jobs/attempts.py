@@ -8,7 +8,7 @@ been applied, regardless of the clock. Extend, Complete, Fail and Release respon
 fault name. Repeating an item returns the original response, which is derived from the job's history.
 
 When a job dies, its `on_dead` task is submitted in the same step, with the dead job's ID as the first argument.
-If that submission is rejected (a full queue or a key conflict), the job still dies, and its error gives the
+If that submission is rejected (a full queue or a refused key), the job still dies, and its error gives the
 reason. The new job gets the entry's last free ID, because the command itself uses the first ones.
 """
 
@@ -252,7 +252,7 @@ def complete_jobs(store: Store, arguments: dict[str, Any]) -> dict[str, Any]:
             released_key = has_keys and unique_keys.release_key_of_completing_job(store, job)
             # Ignore the queue's size limit, since the completed job frees its slot only afterwards. A rejected
             # job would run again, and a full queue would never drain.
-            submitted = create_jobs(store, completion.submit, position, check_capacity=False)
+            submitted = create_jobs(store, completion.submit, position, check_capacity=False, has_caller=False)
             position += len(completion.submit)
             if isinstance(submitted, Rejection):
                 if released_key:
@@ -481,5 +481,5 @@ def submit_on_dead_callback_job(store: Store, job: Job) -> str:
     item: SubmittedJobSpec = json.loads(job.on_dead)
     task_args = item.get("args", "[]")[1:]
     item["args"] = f'["{ids.format_job_id(job.id)}"' + ("]" if task_args == "]" else f",{task_args}")
-    response = create_jobs(store, [item], store.reserve_id_slot_for_callback_job())
+    response = create_jobs(store, [item], store.reserve_id_slot_for_callback_job(), has_caller=False)
     return f"{item['task']} was not submitted: {response.message}" if isinstance(response, Rejection) else ""

@@ -1,7 +1,7 @@
 """The Submit command, which creates either all of its jobs or none.
 
 If another job already holds an item's unique key, the item's `on_conflict` option decides what happens.
-debounce.py has the rules that are specific to debounced submissions.
+key_resolution.py finds those items, and debounce.py has the rules that are specific to debounced submissions.
 """
 
 from collections.abc import Iterable, Mapping, Sequence
@@ -11,11 +11,11 @@ from typing import Any, Final, TypeAlias
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.canonical_json import canonical
 from glassraft.jobqueue.commands.job_options import DEFAULT_QUEUE, is_debounced
-from glassraft.jobqueue.machine.jobs import debounce, unique_keys
+from glassraft.jobqueue.machine.jobs import debounce
 from glassraft.jobqueue.machine.jobs.edit_queued_job import JobChanges, apply_changes, change_deadline
-from glassraft.jobqueue.machine.rejections import reject_command
+from glassraft.jobqueue.machine.jobs.key_resolution import KeyResolution, find_replaceable_job
 from glassraft.jobqueue.machine.state_machine_versions import STATE_MACHINE_V3, STATE_MACHINE_V10
-from glassraft.jobqueue.machine.store import Job, Rejection, Store
+from glassraft.jobqueue.machine.store import Rejection, Store
 from glassraft.jobqueue.machine.workflows import dependencies, dependency_cycles, job_batches, named_maps
 from glassraft.jobqueue.machine.workflows.dependencies import DependencyLookup, NewJobDependencies
 from glassraft.jobqueue.payload_checksums import arguments_checksum
@@ -58,11 +58,17 @@ def _check_submitter_fencing_token(store: Store, id_string: str, token: int) -> 
 
 
 def create_jobs(
-    store: Store, items: Sequence[SubmittedJobSpec], position: int = 0, *, check_capacity: bool = True
+    store: Store,
+    items: Sequence[SubmittedJobSpec],
+    position: int = 0,
+    *,
+    check_capacity: bool = True,
+    has_caller: bool = True,
 ) -> dict[str, Any] | Rejection:
     """Create jobs and return their IDs or a rejection. The IDs start at `position` among the log entry's IDs.
 
-    If `check_capacity` is false, even a full queue accepts the jobs.
+    If `check_capacity` is false, even a full queue accepts the jobs. `has_caller` is false for follow-up and `on_dead`
+    jobs, whose submitter can no longer react to a rejection. They lose a key whose holder cannot stand in for them.
     """
     first_id = store.new_job_id(position)
     if all(item.keys() <= FAST_PATH_JOB_OPTIONS for item in items):
@@ -72,11 +78,11 @@ def create_jobs(
             return rejection
         _insert_jobs(store, list(enumerate(items, start=first_id)), None, {})
         return {"jobs": list(map(ids.format_job_id, range(first_id, first_id + len(items))))}
-    return _create_keyed_or_workflow_jobs(store, items, first_id, check_capacity=check_capacity)
+    return _create_keyed_or_workflow_jobs(store, items, first_id, check_capacity=check_capacity, has_caller=has_caller)
 
 
 def _create_keyed_or_workflow_jobs(
-    store: Store, items: Sequence[SubmittedJobSpec], first_id: int, *, check_capacity: bool
+    store: Store, items: Sequence[SubmittedJobSpec], first_id: int, *, check_capacity: bool, has_caller: bool
 ) -> dict[str, Any] | Rejection:
     """Create jobs that may have deduplication keys, dependencies or a batch.
 
@@ -85,9 +91,11 @@ def _create_keyed_or_workflow_jobs(
     job_ids = list(range(first_id, first_id + len(items)))
     superseded: dict[int, int] = {}
     if any("key" in item for item in items):
-        rejection = _find_duplicates_by_unique_key(store, items, job_ids, superseded)
+        keys = KeyResolution(store, items, first_id, has_caller=has_caller)
+        rejection = keys.resolve()
         if rejection is not None:
             return rejection
+        items, job_ids, superseded = keys.items, keys.job_ids, keys.superseded
         items = [
             debounce.prepare_new_job(store, item, superseded.get(position))
             if is_debounced(item) and job_ids[position] == first_id + position
@@ -236,67 +244,6 @@ def _optional_job_column_values(
     )
 
 
-def _find_duplicates_by_unique_key(
-    store: Store, items: Sequence[SubmittedJobSpec], job_ids: list[int], superseded: dict[int, int]
-) -> Rejection | None:
-    """Give each duplicate submission the ID of the job that already has its unique key, or return a rejection.
-
-    Within one command, the first item with a key becomes its holder. A debounced item that cannot replace the holder
-    creates a job after all. `superseded` receives that holder's ID under the item's position.
-    """
-    new_tasks: dict[int, str] = {}
-    claimed: dict[tuple[str, str], int] = {}
-    conflicts: list[tuple[int, str, int]] = []
-    for position, item in enumerate(items):
-        if "key" not in item:
-            continue
-        queue, key = item.get("queue", DEFAULT_QUEUE), item["key"]
-        holder_id = claimed.get((queue, key))
-        if holder_id is None:
-            existing = unique_keys.find_job_holding_key(store, queue, key)
-            holder_id = None if existing is None else existing.job
-        if holder_id is not None and _is_key_conflict_rejected(store, item, holder_id, new_tasks):
-            conflicts.append((position, queue, holder_id))
-        elif (
-            holder_id is not None
-            and is_debounced(item)
-            and holder_id not in new_tasks
-            and _find_replaceable_job(store, holder_id, item) is None
-        ):
-            superseded[position], holder_id = holder_id, None
-        if holder_id is None:
-            holder_id = job_ids[position]
-            new_tasks[holder_id] = item["task"]
-        claimed[queue, key] = job_ids[position] = holder_id
-    if not conflicts:
-        return None
-    invalid = [
-        (
-            position,
-            f"the key {items[position]['key']!r} of queue {queue!r} is held by job {ids.format_job_id(holder_id)}",
-        )
-        for position, queue, holder_id in conflicts
-    ]
-    position, _, holder_id = conflicts[0]
-    return reject_command(
-        "key_held", items, invalid, {"key": items[position]["key"], "holder": ids.format_job_id(holder_id)}
-    )
-
-
-def _is_key_conflict_rejected(store: Store, item: SubmittedJobSpec, holder: int, new_tasks: Mapping[int, str]) -> bool:
-    """Return whether a submission whose key is held asks to be rejected, or would replace a job of another task.
-
-    `new_tasks` has the task of each job with a key that an earlier item of the command creates.
-    """
-    if is_debounced(item):
-        if holder in new_tasks:
-            return bool(new_tasks[holder] != item["task"])
-    elif item.get("on_conflict") != "replace":
-        return item.get("on_conflict") == "refuse"
-    job = store.job(holder)  # None if the holder was pruned, or is an earlier item of this command.
-    return job is not None and job.task != item["task"]
-
-
 def _resolve_duplicate_jobs(
     store: Store, items: Sequence[SubmittedJobSpec], job_ids: Sequence[int], first_id: int
 ) -> list[str]:
@@ -315,21 +262,10 @@ def _resolve_duplicate_jobs(
     return outcomes
 
 
-def _find_replaceable_job(store: Store, holder: int, item: SubmittedJobSpec) -> Job | None:
-    """Return the job `holder` if it holds an item's key and may be overwritten with the item's options.
-
-    Only a job that has had no attempt is replaced. A consumer that skips known job IDs would miss the change.
-    """
-    job = store.job(holder)
-    held = unique_keys.find_job_holding_key(store, item.get("queue", DEFAULT_QUEUE), item["key"])
-    is_unfinished = held == unique_keys.KeyHolder(holder, None)  # the job's row may lag behind
-    return job if job is not None and is_unfinished and not job.attempt else None
-
-
 def _replace_duplicate_job(store: Store, holder: int, item: SubmittedJobSpec) -> str:
     """Overwrite a job with its duplicate's options if that is allowed, and return "replaced" or "existing"."""
-    job = _find_replaceable_job(store, holder, item)
-    if job is None or job.task != item["task"]:  # The tasks can differ only if this command created the holder.
+    job = find_replaceable_job(store, holder, item)
+    if job is None or job.task != item["task"]:  # The tasks can differ only before version 12.
         return "existing"
     args, kwargs = item.get("args", "[]"), item.get("kwargs", "{}")
     at_ms = debounce.start_time_ms(store, item, holder) if is_debounced(item) else item.get("at_ms") or None

@@ -5,14 +5,20 @@ own row, so it outlives a succeeded job that is deleted. Deleting any other job 
 can be submitted again.
 """
 
+from collections.abc import Sequence
 from typing import Final, NamedTuple
 
-from glassraft.jobqueue.machine.schema import TIMER_KIND_UNIQUE_KEY_EXPIRY
+from glassraft.jobqueue.machine.schema import KEY_HOLDER_COLUMNS_SQL, TIMER_KIND_UNIQUE_KEY_EXPIRY
+from glassraft.jobqueue.machine.state_machine_versions import STATE_MACHINE_V12
 from glassraft.jobqueue.machine.store import Job, Store
 
 JOB_HOLDING_KEY_SQL: Final = "SELECT job, free_ms FROM keys WHERE queue = ? AND key = ?"
 KEYS_OF_JOB_SQL: Final = (
     "SELECT queue, key, free_ms FROM keys INDEXED BY keys_of_jobs WHERE job = ? ORDER BY queue, key"
+)
+HOLDER_DETAILS_SQL: Final = f"SELECT {KEY_HOLDER_COLUMNS_SQL} FROM jobs WHERE id = ?"
+DELETED_HOLDER_DETAILS_SQL: Final = (
+    "SELECT holder_task, holder_partition, holder_batch, holder_after FROM keys WHERE queue = ? AND key = ?"
 )
 SELECT_UNIQUE_KEY_TTL_SQL: Final = "SELECT unique_for_ms FROM jobs WHERE id = ?"
 
@@ -24,9 +30,35 @@ class KeyHolder(NamedTuple):
     free_ms: int | None
 
 
+class HolderDetails(NamedTuple):
+    """What a key's holder does, and its place in a workflow. See key_resolution.py."""
+
+    task: str
+    partition: str | None
+    batch: int | None
+    after: frozenset[int]
+
+
 def find_job_holding_key(store: Store, queue: str, key: str) -> KeyHolder | None:
     row = store.read(JOB_HOLDING_KEY_SQL, (queue, key)).fetchone()
     return None if row is None else KeyHolder(*row)
+
+
+def read_holder_details(store: Store, queue: str, key: str, holder: int) -> HolderDetails | None:
+    """Return the details of a key's holder, or None if it was deleted before state machine version 12."""
+    task, partition, batch, after = (
+        store.read(HOLDER_DETAILS_SQL, (holder,)).fetchone()
+        or store.read(DELETED_HOLDER_DETAILS_SQL, (queue, key)).fetchone()
+    )
+    if task is None:
+        return None
+    return HolderDetails(task, partition, batch, frozenset(map(int, after.split(",") if after else ())))
+
+
+def save_holder_details(store: Store, id_ranges: Sequence[tuple[int, int]]) -> None:
+    """Copy the details of jobs that are about to be deleted to the keys that they hold. The ranges are inclusive."""
+    if store.is_version_at_least(STATE_MACHINE_V12):
+        store.write_rows("key outlives job", id_ranges)
 
 
 def assign_key_to_job(store: Store, queue: str, key: str, job: int) -> None:

@@ -55,6 +55,9 @@ def delete_jobs(store: Store, jobs: Sequence[FinishedJob], event: str) -> int:
         check_transition(event, state, STATE_OF_NONEXISTENT_JOB)
         store.counts.record_transition(queue, event, state, STATE_OF_NONEXISTENT_JOB, len(group))
         store.removed.append((state, sorted(group)))
+    unique_keys.save_holder_details(
+        store, [(job.first, job.id) for job in jobs if job.key is not None or job.first < job.id]
+    )
     deleted_ids = [id for job in jobs for id in job.ids_deleted_together]  # the version 2 digest depends on this order
     store.delete_jobs(deleted_ids)
     store.write_rows("tag gone", [(tag, job.id) for job in jobs if job.tags for tag in json.loads(job.tags)])
