@@ -31,6 +31,13 @@ def sort_exported_jobs(entries: Sequence[tuple[int, Any]]) -> Sequence[tuple[int
     ]
 
 
+def omit_max_attempts_unless_given(job: Mapping[str, Any]) -> Mapping[str, Any]:
+    """Remove a number that the submitter did not give, so that a copy gets the one that its task declares."""
+    if "max_attempts_from" not in job:
+        return job
+    return {name: value for name, value in job.items() if name not in ("max_attempts", "max_attempts_from")}
+
+
 def make_submittable(exported: Mapping[str, Any]) -> dict[str, Any]:
     """Return a copy of an exported job in wire format, without its batch and its past times."""
     if "args" not in exported:
@@ -39,7 +46,7 @@ def make_submittable(exported: Mapping[str, Any]) -> dict[str, Any]:
     obsolete = ["batch", *_obsolete_times(exported, has_dependencies=bool(after))]
     if not after:
         obsolete += ["after", "on_dependency"]
-    fields = {**exported, "after": after}
+    fields = {**omit_max_attempts_unless_given(exported), "after": after}
     job = {name: value for name, value in fields.items() if name in JOB_OPTION_VALIDATORS and name not in obsolete}
     backoff = {part: exported[f"backoff_{part}"] for part in _BACKOFF_FIELDS if f"backoff_{part}" in exported}
     if "delays" in backoff:

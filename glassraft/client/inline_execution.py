@@ -14,7 +14,7 @@ from glassraft.client.client import JobQueue
 from glassraft.embedded.clock import ManualClock
 from glassraft.errors import BadArgument, GlassraftError, JobFailed
 from glassraft.jobqueue.canonical_json import parse
-from glassraft.jobqueue.commands.records import NON_RETRYABLE_COMPLETION_ERRORS
+from glassraft.jobqueue.commands.records import NON_RETRYABLE_COMPLETION_ERRORS, Renewal
 from glassraft.jobqueue.states import DEAD, READY, SCHEDULED
 from glassraft.jobqueue.validators import HOUR_MS, SECOND_MS
 from glassraft.jobqueue.wording import reword_stored_message
@@ -23,7 +23,7 @@ from glassraft.tasks import hooks, invocation
 from glassraft.tasks.attempt_outcome import AttemptOutcome
 from glassraft.tasks.current_job_context import NullWorkerChannel, WorkerChannel
 from glassraft.tasks.job_handle import Progress
-from glassraft.tasks.job_specs import JobSpec
+from glassraft.tasks.job_specs import JobSpec, get_declared_attempts
 from glassraft.tasks.outcomes import Cancel, Snooze
 
 if TYPE_CHECKING:
@@ -95,7 +95,14 @@ class _InlineWorkerChannel(NullWorkerChannel):
 def _claim_next_job(queue: JobQueue) -> ClaimedJob | None:
     names = [name for name, counts in queue.stats()["queues"].items() if counts.get(READY)]
     claimed = queue.take(INLINE_WORKER_NAME, names, 1, lease=JOB_LEASE_S) if names else ()
-    return claimed[0] if claimed else None
+    if not claimed:
+        return None
+    [job] = claimed
+    if "max_attempts_from" in job and (declared := get_declared_attempts([job["task"]]).get(job["task"])):
+        renewal = Renewal(job["id"], job["token"], max_attempts=declared)
+        queue.extend(INLINE_WORKER_NAME, [renewal.to_wire()], lease=JOB_LEASE_S)
+        job["max_attempts"] = declared
+    return job
 
 
 def report_success(

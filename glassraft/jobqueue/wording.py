@@ -148,8 +148,13 @@ def format_current_attempt(failures: int, allowed: int) -> str:
 
 
 def format_attempts_used(job: Mapping[str, Any]) -> str:
-    """Return the attempts that a job has used and is allowed, such as "2 of 5"."""
+    """Return the attempts that a job has used and is allowed, such as "2 of 5".
+
+    The limit is omitted if the submitter gave none and the job has not run, because its task may declare one.
+    """
     tries = job["failures"] + (job["state"] in (RUNNING, SUCCEEDED))
+    if not tries and job.get("max_attempts_from") == "default" and not job.get("attempts_allowed"):
+        return "0"
     return f"{tries} of {job.get('attempts_allowed') or job['max_attempts']}"
 
 

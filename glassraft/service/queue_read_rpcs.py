@@ -123,6 +123,8 @@ class QueueReadRpcHandlers:
         - If applicable: `after` (IDs), `waits_for` (how many remain), `deadline_ms`, `fraction`, `note`, `error`,
           `finished_ms`, `prune_ms` (earliest removal), `deleted_dependencies` (their outcomes by ID),
           `cancel_requested_ms`
+        - If the submitter gave no `max_attempts`: `max_attempts_from`, which is `"default"` until a worker sends the
+          number that the task declares, and then `"task"`
 
         `history` holds the last 50 events. Each is `{"n", "ms", "event", "from", "to"}`, with `attempt`, `token`,
         `worker`, `error` and `traceback` if applicable.
@@ -148,9 +150,9 @@ class QueueReadRpcHandlers:
 
         Without `whole`, each job has `id`, `state`, `queue`, `task`, `arguments` (the start of their JSON), `priority`,
         `submitted_ms`, `at_ms`, `attempt`, `failures` and `max_attempts`. If applicable, it also has `attempts_allowed`
-        (set by a manual retry), `worker`, `fraction`, `note`, `error`, `finished_ms`, `tags`, `batch` and `partition`.
-        A claimed job has `taken_ms`, and `prefetched` while it is in a worker's buffer. A short page with a `next` also
-        has `done`, the estimated progress of the search in thousandths.
+        (set by a manual retry), `max_attempts_from`, `worker`, `fraction`, `note`, `error`, `finished_ms`, `tags`,
+        `batch` and `partition`. A claimed job has `taken_ms`, and `prefetched` while it is in a worker's buffer. A
+        short page with a `next` also has `done`, the estimated progress of the search in thousandths.
         """
         criteria = self._names.resolve_filter(parse_json_param(filter, "filter"))
         if not isinstance(criteria, dict) or not set(criteria) <= set(JOB_LIST_FILTER_KEYS):

@@ -154,6 +154,7 @@ COVERAGE_DESCRIPTIONS: Final[Mapping[str, str]] = {
     "prefetches_cut_by_size": "claims whose extra jobs ended at the limit on their size",
     "workers_died_with_a_buffer": "workers that crashed with prefetched jobs in their buffer",
     "starts_recorded_by_a_claim": "last attempts whose start the claim recorded",
+    "attempts_declared_by_a_claim": "jobs that got their task's max_attempts from a claim",
     "completions_carried_by_a_claim": "claims that also completed jobs",
     "claimed_by_a_dead_worker": "jobs granted to a worker that had died during its long poll",
     "poison_jobs_started": "starts of jobs that kill their worker or a shared process",

@@ -36,6 +36,7 @@ class WorkerQueueClient(Protocol):
         complete: Sequence[Sequence[Any]] = ...,
         run_times: RunTimes = ...,
         progress: ProgressReports = ...,
+        max_attempts: Mapping[str, int] = ...,
     ) -> ClaimedJobs: ...
 
     def extend(

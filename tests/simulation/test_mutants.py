@@ -41,6 +41,7 @@ START_SEEDS = {
     "turns-forgotten": 42,
     "removes-what-others-need": 26,
     "expiry-uses-no-attempt": 21,
+    "declared-attempts-ignored": 35,
     "first-end-is-enough": 13,
     "refusals-are-not-kept": 9,
     "released-after-cancel-is-ready": 5,

@@ -11,6 +11,7 @@ from glassraft.api_types import Stats
 from glassraft.cli import options as args
 from glassraft.cli.commands.inspect_jobs import add_filter_options, iter_matching_jobs
 from glassraft.cli.commands.workers import fetch_workers
+from glassraft.cli.exported_jobs import omit_max_attempts_unless_given
 from glassraft.cli.format import jobs, output
 from glassraft.cli.options import CommandRegistry, parse_duration
 from glassraft.client.client import JobQueue
@@ -76,4 +77,4 @@ def _refresh_screen(queue: JobQueue, previous: Stats | None, options: argparse.N
 def _export_jobs_command(options: argparse.Namespace) -> None:
     with args.open_queue(options) as queue:
         for job in iter_matching_jobs(queue, options, EXPORT_PAGE_SIZE, options.limit, full=options.full):
-            print(json.dumps(job))
+            print(json.dumps(omit_max_attempts_unless_given(job)))

@@ -161,7 +161,7 @@ def _format_wait_and_run_times(details: JobDetails) -> list[str]:
 
 _SPECIALLY_FORMATTED_FIELDS: Final = frozenset(
     ("id", "state", "history", "error", "result", "attempt", "attempts_allowed", "failures", "max_attempts")
-)
+) | {"max_attempts_from"}
 """Job fields that the detail view leaves out of its alphabetical list, because it shows them in other places."""
 
 _FIELDS_HIDDEN_IF_EMPTY: Final = ("kwargs", "never_started", "priority", "releases", "waits_for")

@@ -195,11 +195,12 @@ def check_claim_jobs_command(
     prefetch_bytes: Any = DEFAULT_PREFETCH_BYTES,
     *,
     start: bool = False,
+    max_attempts: Any = None,
 ) -> str:
     """Validate and encode a Take command, with which a worker claims up to `count` jobs from `queues`, in order.
 
     Up to `prefetch` extra jobs may follow, as far as one command has room for them. `count` may then be 0. With
-    `start`, the command records the starts of last attempts.
+    `start`, the command records the starts of last attempts. `max_attempts` has the numbers that tasks declare.
     """
     check_worker_and_queues(worker, queues)
     check_prefetch(prefetch, prefetch_bytes)
@@ -207,8 +208,15 @@ def check_claim_jobs_command(
     int_validator("count", 0 if prefetch else 1, max_jobs)(count)
     check_lease_duration(lease_ms)
     prefetch = min(prefetch, max_jobs - count)
-    claim = Claim(worker, list(dict.fromkeys(queues)), count, lease_ms, prefetch, prefetch_bytes, start)
-    return canonical(claim.to_wire())
+    declared = None if max_attempts is None else _check_declared_attempts(max_attempts)
+    claim = Claim(worker, list(dict.fromkeys(queues)), count, lease_ms, prefetch, prefetch_bytes, start, declared)
+    return _encode_arguments(claim.to_wire())
+
+
+def _check_declared_attempts(declared: Any) -> Mapping[str, int]:
+    if not isinstance(declared, Mapping):
+        raise BadArgument(f"max_attempts must be an object that maps task names to numbers, not {short_repr(declared)}")
+    return {check_name(task, "task"): check_max_attempts(number) for task, number in declared.items()}
 
 
 def check_worker_and_queues(worker: Any, queues: Any) -> None:
@@ -245,9 +253,10 @@ def add_chosen_jobs_to_claim_command(take: str, jobs: Sequence[int]) -> str:
 
 
 def check_extend_leases_command(worker: Any, items: Any, lease_ms: Any) -> str:
-    """Validate and encode a command that extends job leases. Each item is [id, token, fraction done?, note?]."""
+    """Validate and encode a command that extends job leases. An item is [id, token, fraction?, note?, attempts?]."""
     check_name(worker, "worker")
-    checked = _check_per_job_argument_lists(items, 2, 4, _check_lease_extension, "[id, token, fraction?, note?]")
+    layout = "[id, token, fraction?, note?, max_attempts?]"
+    checked = _check_per_job_argument_lists(items, 2, 5, _check_lease_extension, layout)
     renewals = [renewal.to_wire() for renewal in checked]
     return _encode_arguments({"items": renewals, "lease_ms": check_lease_duration(lease_ms), "worker": worker})
 
@@ -402,7 +411,8 @@ def _check_progress(progress: Any) -> ProgressReport:
 def _check_lease_extension(item: Sequence[Any]) -> Renewal:
     given = Renewal.from_wire(item)
     progress = _check_progress(given.progress or (None, None))
-    return Renewal(*_check_job_id_and_fencing_token(given.job, given.token), progress)
+    max_attempts = None if given.max_attempts is None else check_max_attempts(given.max_attempts)
+    return Renewal(*_check_job_id_and_fencing_token(given.job, given.token), progress, max_attempts)
 
 
 def _check_job_completion(item: Sequence[Any], limits: SizeLimits) -> Completion:

@@ -33,6 +33,8 @@ class Claim:
     prefetch_bytes: int = 0
     start: bool = False
     """Whether the claim records the starts of last attempts."""
+    max_attempts: Mapping[str, int] | None = None
+    """The `max_attempts` that the worker's tasks declare, by task name, for jobs that have none."""
     chosen: Sequence[str] | None = None
     """IDs of jobs whose tasks the worker knows. The leader appends them to the encoded claim; `to_wire` omits them."""
 
@@ -47,6 +49,8 @@ class Claim:
             arguments |= {"prefetch": self.prefetch, "prefetch_bytes": self.prefetch_bytes}
         if self.start:
             arguments["start"] = True
+        if self.max_attempts:
+            arguments["max_attempts"] = self.max_attempts
         return arguments
 
 
@@ -57,13 +61,17 @@ class Renewal:
     job: str
     token: int
     progress: ProgressReport | None = None
+    max_attempts: int | None = None
+    """The `max_attempts` that the job's task declares, for a job that has none."""
 
     @classmethod
     def from_wire(cls, item: Sequence[Any]) -> Self:
-        job, token, fraction, note, *_ = *item, None, None
-        return cls(job, token, (fraction, note) if len(item) > 2 else None)
+        job, token, fraction, note, max_attempts, *_ = *item, None, None, None
+        return cls(job, token, (fraction, note) if len(item) > 2 else None, max_attempts)
 
     def to_wire(self) -> list[Any]:
+        if self.max_attempts is not None:
+            return [self.job, self.token, *(self.progress or (None, None)), self.max_attempts]
         return [self.job, self.token, *(self.progress or ())]
 
 

@@ -36,6 +36,10 @@ class QueueRules:
         """Return whether a job that was lost with a process or a worker must have its later starts recorded."""
         return True
 
+    def declared_attempts_apply(self, *, has_number: bool) -> bool:
+        """Return whether a job gets the `max_attempts` that its task declares. A number that it has already stays."""
+        return not has_number
+
     def deadline_has_passed(self, deadline_ms: int | None, now_ms: int) -> bool:
         """Return whether a job's deadline has been reached. No attempt starts at or after the deadline."""
         return deadline_ms is not None and now_ms >= deadline_ms

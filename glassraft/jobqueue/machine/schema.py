@@ -57,7 +57,7 @@ CREATE TABLE jobs (
     priority INTEGER NOT NULL,
     submitted_ms INTEGER NOT NULL,
     at_ms INTEGER NOT NULL,             -- when the job is or was due
-    max_attempts INTEGER NOT NULL,      -- as submitted
+    max_attempts INTEGER NOT NULL,      -- see jobs/attempt_limits.py
     attempts_allowed INTEGER,           -- overrides max_attempts after a manual retry, or 0 if superseded
     timeout_ms INTEGER,
     lease_ms INTEGER,
@@ -411,6 +411,7 @@ WRITE_STATEMENTS: Final[Mapping[str, str]] = {
     " error = coalesce(?, error), finished_ms = ?, prune_ms = ?, lease_until_ms = NULL,"
     " lease_cap_ms = NULL, history_n = ? WHERE id = ?",
     "task unknown since": "UPDATE jobs SET unknown_since_ms = ? WHERE id = ?",
+    "job max attempts": "UPDATE jobs SET max_attempts = ? WHERE id = ?",
     "job attempts allowed": "UPDATE jobs SET attempts_allowed = ? WHERE id = ?",
     "job due time": "UPDATE jobs SET due_ms = ? WHERE id = ?",
     "job deadline": "UPDATE jobs SET deadline_ms = ? WHERE id = ?",

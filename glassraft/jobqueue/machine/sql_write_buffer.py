@@ -26,7 +26,7 @@ INSERT_BATCH_SIZES: Final = (64, 8, 1)
 
 GROUPED_UPDATE_STATEMENTS: Final = {
     name: WRITE_STATEMENTS[name].replace("UPDATE", "UPDATE OR ROLLBACK").replace("WHERE id = ?", "WHERE id IN ({})")
-    for name in ("job taken", "job marked", "job ended")
+    for name in ("job taken", "job marked", "job max attempts", "job ended")
 }
 """Versions of UPDATE statements that give several jobs the same values. `multi_row_insert` explains OR ROLLBACK."""
 

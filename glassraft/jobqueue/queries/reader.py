@@ -17,7 +17,7 @@ from glassraft.jobqueue import ids, payload_checksums
 from glassraft.jobqueue.canonical_json import encode_json_without_validation, parse
 from glassraft.jobqueue.commands import job_filters
 from glassraft.jobqueue.job_row_lookup import JOB_STATES_SQL, fetch_job_rows, rows_as_dicts
-from glassraft.jobqueue.machine.jobs import history
+from glassraft.jobqueue.machine.jobs import attempt_limits, history
 from glassraft.jobqueue.machine.jobs.counts import MINUTE_MS, JobRateCounter
 from glassraft.jobqueue.machine.schema import (
     PREFETCHED,
@@ -159,6 +159,7 @@ class QueueReader:
             return None
         response = {key: value for key, value in row.items() if value is not None and key not in _INTERNAL_JOB_COLUMNS}
         response["id"] = ids.format_job_id(number)
+        response |= attempt_limits.describe(row["max_attempts"])
         if "fraction" in response:
             response["fraction"] /= 1_000
         args, kwargs = payload_checksums.read_arguments(self._connection.execute, number)
@@ -300,6 +301,7 @@ class QueueReader:
         parts = [text[1 : min(len(text) - 1, 1 + ARGUMENTS_PREVIEW_LENGTH)] for text in texts]  # without the brackets
         response = {key: value for key, value in row.items() if value is not None}
         response["id"] = ids.format_job_id(row["id"])
+        response |= attempt_limits.describe(row["max_attempts"])
         if response.pop("started") & PREFETCHED and row["state"] == RUNNING:
             response["prefetched"] = True
         if "tags" in response:
@@ -399,6 +401,7 @@ class QueueReader:
         deadline_ms are null if unset, and trace and due_ms are omitted. The `prefetched` jobs are marked as such.
         A job that became due after its submission has at_ms, and one with a deadline has start_within_ms.
         The flags started and suspect are omitted if false. A suspect job has losses and postponed_ms.
+        max_attempts_from is present only if it is "default".
         """
         return encode_claimed_jobs(self._connection, tokens, prefetched, self._read_job_dependency_ids)
 
@@ -449,6 +452,7 @@ def encode_claimed_jobs(
             losses = read_losses(connection, number, taken_ms)
             suspect_member = '"suspect":true,'
             losses_member, postponed_member = f'"losses":{losses.times},', f'"postponed_ms":{losses.postponed_ms},'
+        source_member = '"max_attempts_from":"default",' if max_attempts == attempt_limits.NOT_GIVEN else ""
         at_member = f'"at_ms":{at_ms},' if at_ms > submitted_ms else ""
         due_member = "" if due_ms is None else f'"due_ms":{due_ms},'
         key_member = "" if key is None else f'"key":{quote(key)},'
@@ -458,7 +462,7 @@ def encode_claimed_jobs(
             f'{{"after":{after},"args":{args},{at_member}"attempt":{attempt},"deadline_ms":{_or_null(deadline_ms)},'
             f'{due_member}"failures":{failures},"id":"{ids.format_job_id(number)}",{key_member}"kwargs":{kwargs},'
             f'"lease_ms":{_or_null(lease_ms)},"lease_until_ms":{until_ms + lease_gap_ms},{losses_member}'
-            f'"max_attempts":{max_attempts},{postponed_member}{prefetched_member}'
+            f'"max_attempts":{attempt_limits.decode(max_attempts)},{source_member}{postponed_member}{prefetched_member}'
             f'"priority":{priority},"queue":{quote(queue)},'
             f'"releases":{releases},{within_member}{started_member}"submitted_ms":{submitted_ms},'
             f'{suspect_member}"tags":{tags},"task":{quote(task)},'

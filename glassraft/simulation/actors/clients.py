@@ -20,6 +20,7 @@ from glassraft.simulation.actors.random_job_options import (
     debounce_if_possible,
 )
 from glassraft.simulation.actors.retrying_client_call import CallOutcome, ClientCall
+from glassraft.simulation.checks.declared_attempts import omit_declared_attempts
 from glassraft.simulation.settings import TASK_NAMES
 
 if TYPE_CHECKING:
@@ -164,7 +165,7 @@ class Client:
     def _send_submission(self, items: Sequence[dict[str, Any]], called_at: float) -> None:
         session = self._session
         number, make_input = session.make_numbered_request_factory(
-            "Submit", commands.check_submit_jobs_command(list(items))
+            "Submit", commands.check_submit_jobs_command([omit_declared_attempts(item) for item in items])
         )
         ClientCall(
             self._world, self._known_nodes, make_input, partial(self._on_submit_done, session, number, items, called_at)

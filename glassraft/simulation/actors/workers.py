@@ -24,6 +24,7 @@ from glassraft.replica.loop_inputs import CommandApplied, CommandRequest, Comple
 from glassraft.simulation.actors.clients import Session
 from glassraft.simulation.actors.retrying_client_call import CallOutcome, ClientCall
 from glassraft.simulation.checks.attempt_invariants import PROCESS_LOST_REASON, SHUTDOWN_REASON, Claim
+from glassraft.simulation.checks.declared_attempts import DECLARED_ATTEMPTS
 
 if TYPE_CHECKING:
     from glassraft.simulation.random_world import RandomWorld
@@ -127,7 +128,14 @@ class Worker:
         start = self._prefetches and (bool(completed) or self._random.random() < IMMEDIATE_CLAIM_PROBABILITY)
         wait_s = LONG_POLL_TIMEOUT_S if count and not start else 0.0
         arguments = commands.check_claim_jobs_command(
-            self.name, self._queues, count, self._lease_ms, prefetch, prefetch_bytes, start=start
+            self.name,
+            self._queues,
+            count,
+            self._lease_ms,
+            prefetch,
+            prefetch_bytes,
+            start=start,
+            max_attempts=DECLARED_ATTEMPTS,
         )
         number, command = session.make_numbered_request_factory("Take", arguments)
         called_at, reported = self._world.time.now, Completion()

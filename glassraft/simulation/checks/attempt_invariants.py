@@ -20,6 +20,7 @@ from glassraft.jobqueue.machine.store import Job
 from glassraft.jobqueue.states import DEAD, FINISHED_STATES, RUNNING
 from glassraft.jobqueue.wording import LOST_WITH_PROCESS_SUFFIX
 from glassraft.raft.messages import Entry
+from glassraft.simulation.checks.declared_attempts import get_attempts_of_task
 from glassraft.simulation.checks.raft_invariants import PropertyViolation
 from glassraft.simulation.queue_model.attempts import LEASE_EXPIRED_EVENT
 from glassraft.simulation.queue_model.model import QueueModel
@@ -44,7 +45,9 @@ class Claim:
 
     @property
     def max_attempts(self) -> int:
-        return self.job.attempts_allowed or self.job.max_attempts
+        """The number that a manual retry or the submitter gave, or else the task's."""
+        given = self.job.attempts_allowed or self.job.max_attempts
+        return given if given > 0 else get_attempts_of_task(self.job.task)
 
 
 class AttemptChecks:

@@ -9,6 +9,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Final
 
 from glassraft.jobqueue import ids
+from glassraft.simulation.checks.declared_attempts import get_attempts_of_task
 from glassraft.simulation.checks.job_linearizability_model import REJECTED_OPERATION_RESULT, SubmissionOptions
 from glassraft.simulation.checks.linearizability import Operation
 
@@ -168,7 +169,7 @@ class ClientHistory:
 def extract_submission_options(item: Mapping[str, Any]) -> SubmissionOptions:
     """Return the options of a submitted job that matter to the linearizability check."""
     return SubmissionOptions(
-        item.get("max_attempts", 10),
+        item.get("max_attempts") or get_attempts_of_task(item["task"]),
         is_delayed="delay_ms" in item,
         has_dependencies="after" in item or item.get("on_conflict") == "debounce",
         fails_with_dependency="after" in item and item.get("on_dependency") != "run",

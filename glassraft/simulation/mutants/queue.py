@@ -181,6 +181,14 @@ class LostJobNotSuspect(QueueRules):
         return False
 
 
+@register_mutant(GUARANTEES_DOC_PAGE, "Starts are bounded")
+class DeclaredAttemptsIgnored(QueueRules):
+    """Mutant that gives a job the default number of attempts although its task declares another."""
+
+    def declared_attempts_apply(self, *, has_number: bool) -> bool:
+        return False
+
+
 # Keys
 
 

@@ -31,8 +31,10 @@ class Job:
     """Milliseconds for which the job waits after its last dependency has finished, before it becomes ready."""
     dependencies: dict[int, int] = field(default_factory=dict)
     """Whether each job or job batch that this job depends on is pending or done, as a `DEPENDENCY_*` value by ID."""
-    max_failures: int = 0
-    """Number of failures, since the submission or the last manual retry, at which the job is dead."""
+    attempts_allowed: int | None = None
+    """Number of attempts that the last manual retry gave."""
+    declared_attempts: int | None = None
+    """The first `max_attempts` that a worker sent for the job's task."""
     attempt: int = 0
     token: int = 0
     failures: int = 0
@@ -119,7 +121,12 @@ class Job:
 
     @property
     def max_attempts(self) -> int:
-        return int(self.options.get("max_attempts", 10))
+        return int(self.options.get("max_attempts") or self.declared_attempts or 10)
+
+    @property
+    def max_failures(self) -> int:
+        """Number of failures, since the submission or the last manual retry, at which the job is dead."""
+        return self.attempts_allowed or self.max_attempts
 
     @property
     def lease_ms(self) -> int | None:

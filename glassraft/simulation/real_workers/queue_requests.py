@@ -66,7 +66,13 @@ class QueueRequests:
     def claim(self, claim: actions.SendClaim) -> None:
         queues = (DEFAULT_QUEUE,)
         arguments = commands.check_claim_jobs_command(
-            self._name, queues, claim.count, self._lease_ms, claim.prefetch, start=claim.start
+            self._name,
+            queues,
+            claim.count,
+            self._lease_ms,
+            claim.prefetch,
+            start=claim.start,
+            max_attempts=claim.max_attempts,
         )
         number, make_command = self._session.make_numbered_request_factory("Take", arguments)
 

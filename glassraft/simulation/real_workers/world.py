@@ -10,6 +10,7 @@ from glassraft.jobqueue.machine.state_machine import EntryApplyResult
 from glassraft.jobqueue.states import RUNNING
 from glassraft.raft.messages import Entry
 from glassraft.raft.settings import Settings as RaftSettings
+from glassraft.simulation.checks.declared_attempts import DECLARED_ATTEMPTS
 from glassraft.simulation.faults import kinds
 from glassraft.simulation.faults.fault_schedule import FaultSchedule, draw_fault_schedule
 from glassraft.simulation.queue_model.attempts import LEASE_EXPIRED_EVENT
@@ -78,6 +79,7 @@ class RealWorkerWorld(RandomWorld):
             grace_s=random.choice((0.5, 3.0)),
             prefetch=random.choice((None, None, 0, 8)),
             pools=random.choice(((), SYNC_POOLS, ASYNC_POOLS, MIXED_POOLS)),
+            max_attempts=DECLARED_ATTEMPTS,
         )
         settings = replace(settings, **overrides)
         settings.can_kill = bool(settings.pools)

@@ -1,7 +1,7 @@
 """The outputs of `WorkerCore.step`. At most one claim, one renewal and one report are in flight at a time."""
 
 import math
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from enum import Enum, auto
 from typing import Final
@@ -39,6 +39,7 @@ class SendClaim(Action):
     wait_s: float
     start: bool
     completions: Sequence[Outcome]
+    max_attempts: Mapping[str, int]
 
 
 @dataclass

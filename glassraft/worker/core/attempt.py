@@ -94,6 +94,7 @@ class ReleaseReason(StrEnum):
     PREFETCH_EXPIRED = "it was prefetched, and no slot was ready in time"
     CLAIM_IN_DOUBT = "its claim had to be repeated, so its lease may be about to expire"
     OUT_OF_ORDER = "it must not overtake an earlier job that was released"
+    UNRECORDED_MAX_ATTEMPTS = "it was prefetched before the cluster knew a task's max_attempts"
     WORKER_QUIET = "the worker is quiet"
 
 
@@ -109,6 +110,7 @@ class Attempt:
         *,
         long_poll_s: float = 0.0,
         supports_start: bool = False,
+        declared_attempts: int | None = None,
     ) -> None:
         """Track a claimed job.
 
@@ -116,7 +118,12 @@ class Attempt:
         waited for a job for up to `long_poll_s`.
 
         `supports_start` is the attribute of `ClaimedJobs`: the cluster accepts run times and reports of lost jobs.
+        `declared_attempts` is the task's `max_attempts`, which applies if the job has only the default.
         """
+        self.max_attempts_to_record = declared_attempts if job.get("max_attempts_from") == "default" else None
+        """The task's `max_attempts`, if the cluster must still give it to the job. The first renewal does that."""
+        if self.max_attempts_to_record:
+            job = {**job, "max_attempts": self.max_attempts_to_record}
         self.job = job
         self.state = State.CLAIMED
         self.pool: PoolKind | None = None
@@ -168,8 +175,9 @@ class Attempt:
         """Whether the lease must be extended before the task is called.
 
         A last attempt or a suspect job must not run uncounted. After a late claim, another worker may have the job.
+        The cluster needs the task's `max_attempts` to handle the loss of this worker.
         """
-        if self.is_lease_in_doubt:
+        if self.is_lease_in_doubt or self.max_attempts_to_record:
             return True
         return (self.is_final_attempt or self.is_suspect) and not self.is_start_recorded
 

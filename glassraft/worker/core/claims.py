@@ -8,7 +8,7 @@ how long ago its jobs were granted, and could die unnoticed while it waits.
 """
 
 import math
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import Final
 
 from glassraft.errors import NoQuorum, OutcomeUnknown
@@ -51,6 +51,11 @@ class Claims:
         self._has_backlog = False
         """Whether the last claim filled all free slots, so that more jobs are probably ready."""
         self._supports_start = False
+        self._max_attempts: Mapping[str, int] = {}
+        """The `max_attempts` of the tasks whose jobs have arrived without it, which later claims give to their jobs.
+
+        Listing every task would enlarge each claim's log entry, and an older cluster would reject the claim.
+        """
         self.is_quiet = False
         """Whether the leader has instructed this worker to stop claiming jobs for now."""
         self._returning: list[Attempt] = []
@@ -102,7 +107,8 @@ class Claims:
         start = is_busy and self._supports_start
         self._carried = self._outbox.pop_held_completions() if start else ()
         completions = [report.outcome for report in self._carried]
-        self.in_flight = SendClaim(count, prefetch, 0.0 if is_busy else CLAIM_LONG_POLL_S, start, completions)
+        wait_s = 0.0 if is_busy else CLAIM_LONG_POLL_S
+        self.in_flight = SendClaim(count, prefetch, wait_s, start, completions, self._max_attempts)
         self._sent_at = self._step.now
         self.was_idle_at_claim = not is_busy and self.is_worker_idle()
         self._step.emit(self.in_flight)
@@ -153,9 +159,13 @@ class Claims:
                 now - self._sent_at,
                 long_poll_s=self.in_flight.wait_s,
                 supports_start=event.supports_start,
+                declared_attempts=self._settings.max_attempts.get(job["task"]),
             )
             for job in event.jobs
         ]
+        for attempt in self._latest_claimed:
+            if attempt.max_attempts_to_record:
+                self._max_attempts = {**self._max_attempts, attempt.job["task"]: attempt.max_attempts_to_record}
         self._adapt_max_jobs(self.in_flight.count)
         self.in_flight = None
         self.is_in_doubt = False
@@ -176,6 +186,7 @@ class Claims:
         self._outbox.settle(self._carried, ())
         if not isinstance(event.error, NoQuorum | OutcomeUnknown):
             self._supports_start = False  # A restored cluster may have an older state machine version.
+            self._max_attempts = {}
         elif self.in_flight.start:
             self.is_in_doubt = True
         self.in_flight = None

@@ -40,7 +40,7 @@ class Leases:
         records_starts = any(each.state is State.READY for each in attempts)
         self._sent_at = self._step.now
         self._in_flight = {
-            each: Renewal(each.job["id"], each.job["token"], each.progress)
+            each: Renewal(each.job["id"], each.job["token"], each.progress, each.max_attempts_to_record)
             for each in attempts
             if each.needs_lease and (self._step.now >= _due_at(each) or (records_starts and each.must_record_start))
         }

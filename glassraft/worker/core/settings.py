@@ -1,7 +1,7 @@
 """The settings of a worker's core."""
 
-from collections.abc import Callable, Collection, Sequence
-from dataclasses import dataclass
+from collections.abc import Callable, Collection, Mapping, Sequence
+from dataclasses import dataclass, field
 from enum import StrEnum
 from typing import Final, NamedTuple
 
@@ -57,5 +57,7 @@ class WorkerSettings:
     may_retry_after_timeout: Callable[[str, AttemptOutcome], bool] = lambda task, done: True
     pools: Sequence[PoolSettings] = ()
     """The executor's kinds of processes. A task that is in no pool runs in a thread, which is always ready."""
+    max_attempts: Mapping[str, int] = field(default_factory=dict)
+    """The `max_attempts` that tasks declare, by task name."""
     is_burst: bool = False
     """Whether the worker stops once no job is ready."""

@@ -12,7 +12,7 @@ from tests.support.stepped_worker import FAILURE, OK, PLAIN, PREFETCHED, STALE, 
 def test_idle_worker_sends_a_long_poll_and_needs_no_ticks():
     worker = SteppedWorker(4, prefetch=10)
     worker.grant()
-    assert (worker.claim, worker.core.wake_at) == (actions.SendClaim(4, 0, 2.0, False, []), float("inf"))
+    assert (worker.claim, worker.core.wake_at) == (actions.SendClaim(4, 0, 2.0, False, [], {}), float("inf"))
 
 
 def test_jobs_that_finish_together_share_one_request_with_the_next_claim():
@@ -111,7 +111,7 @@ def test_slot_of_a_waiting_task_is_lent_to_a_new_job_and_not_to_the_buffer(can_l
     worker.step(events.Polled({}, worker.start(PLAIN, PREFETCHED)))
     worker.wait(0.01)
     assert not worker.pop_assigned()
-    assert worker.claim == (actions.SendClaim(1, 0, 0, True, []) if can_lend_slots else None)
+    assert worker.claim == (actions.SendClaim(1, 0, 0, True, [], {}) if can_lend_slots else None)
 
 
 def test_slot_is_no_longer_lent_once_its_waiting_task_has_ended():

@@ -190,7 +190,7 @@ def _explain_submit_not_yet_applied(store: Store, id_string: str, entry: int) ->
 
 def _explain_running_job(context: _JobToExplain, id_string: str, submitted: Condition, taken_ms: int) -> Answer:
     job, store = context.job, context.store
-    which = format_current_attempt(job.failures, job.attempts_allowed or job.max_attempts)
+    which = format_current_attempt(job.failures, job.attempt_limit)
     taken = Condition("a worker has claimed it", True, f"{job.worker}, {which}")
     left_ms = (job.lease_until_ms or 0) + store.lease_gap_ms - context.view.now_ms
     holds = Condition(
@@ -302,8 +302,7 @@ def _describe_job_start_delay(context: _JobToExplain, left: str) -> str:
     event, error = context.store.read(NTH_JOB_HISTORY_EVENT_SQL, (job.id, job.history_n)).fetchone()
     detail = f" ({_shorten_error(error)})" if error else ""
     if event in FAILED_ATTEMPT_EVENTS:
-        allowed = job.attempts_allowed or job.max_attempts
-        return f"Attempt {job.failures} of {allowed} failed{detail}; the next may start {left}."
+        return f"Attempt {job.failures} of {job.attempt_limit} failed{detail}; the next may start {left}."
     if event == "released" and job.unknown_since_ms is not None:
         return f"A worker that does not know task {job.task!r} released the job; it can be claimed again {left}."
     if event == "released":

@@ -20,7 +20,7 @@ from typing import Any, Final
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.commands.records import Claim, Completion, Failure, Outcome, Renewal
 from glassraft.jobqueue.machine.dispatch import prefetch, queue_partitions, queues
-from glassraft.jobqueue.machine.jobs import debounce, unique_keys
+from glassraft.jobqueue.machine.jobs import attempt_limits, debounce, unique_keys
 from glassraft.jobqueue.machine.jobs.backoff import (
     DEFAULT_BASE_MS,
     DEFAULT_CAP_MS,
@@ -68,6 +68,8 @@ def claim_jobs(store: Store, arguments: dict[str, Any]) -> dict[str, Any]:
 
     Up to `prefetch` extra jobs may follow. If there are any, the response has their number as "prefetched". With
     `start`, the command records the start of each last attempt. A suspect job is left out, because it may have to wait.
+
+    `max_attempts` has the numbers that the worker's tasks declare. They decide which attempts are last attempts.
     """
     claim, token = Claim.from_wire(arguments), store.index
     if store.partitions.changes:
@@ -83,6 +85,8 @@ def claim_jobs(store: Store, arguments: dict[str, Any]) -> dict[str, Any]:
         store.record_timer_due_time(until_ms + store.lease_gap_ms)
         rows.append((token, claim.worker, job.attempt + 1, store.now_ms, until_ms, cap_ms, n, job.id))
     store.write_rows("job taken", rows)
+    if claim.max_attempts:
+        store.write_rows("job max attempts", [(job.max_attempts, job.id) for job in jobs if job.max_attempts < 0])
     _mark(store, extra_jobs, PREFETCHED)
     if claim.start:
         _mark(store, [job for job in jobs if job.is_on_last_attempt and not job.is_suspect], START_RECORDED)
@@ -110,11 +114,22 @@ def _select_jobs_to_claim(store: Store, claim: Claim) -> tuple[list[Job], list[J
     else:
         jobs = list(queues.next_jobs_to_claim(store, claim.queues, wanted))
         following = prefetch.iter_following_jobs(store, claim.queues, jobs, extra)
+    if declared := claim.max_attempts:
+        jobs = [_with_declared_attempts(store, job, declared.get(job.task)) for job in jobs]
+        following = (_with_declared_attempts(store, job, declared.get(job.task)) for job in following)
     jobs = _trim_jobs_to_response_size(jobs)
     if not extra or len(jobs) < wanted:
         return jobs, []
     max_bytes = min(claim.prefetch_bytes, MAX_CLAIM_RESPONSE_BYTES - sum(job.size for job in jobs))
     return jobs, prefetch.select_jobs(store, following, extra, max_bytes)
+
+
+def _with_declared_attempts(store: Store, job: Job, declared: int | None) -> Job:
+    """Return a job with the `max_attempts` that its task declares, if that applies. The caller writes the row."""
+    has_number = job.max_attempts != attempt_limits.NOT_GIVEN
+    if declared is None or not store.rules.declared_attempts_apply(has_number=has_number):
+        return job
+    return job._replace(max_attempts=attempt_limits.encode_declared(declared))
 
 
 def _trim_jobs_to_response_size(jobs: list[Job]) -> list[Job]:
@@ -135,6 +150,7 @@ def extend_job_leases(store: Store, arguments: dict[str, Any]) -> dict[str, Any]
     """Renew job leases and store the jobs' progress. A lease never shrinks or outlasts the job's time limit.
 
     Each item's response has "lease_until_ms" in cluster time, and "cancel_requested" if the job should stop.
+    An item can also have the `max_attempts` that the job's task declares.
     """
     responses = []
     rows = []
@@ -146,6 +162,8 @@ def extend_job_leases(store: Store, arguments: dict[str, Any]) -> dict[str, Any]
         if job is None or not is_fencing_token_valid(store, job, renewal.token):
             responses.append(_reject_fencing_token(renewal.job, job, renewal.token))
             continue
+        if (changed := _with_declared_attempts(store, job, renewal.max_attempts)) is not job:
+            store.write_rows("job max attempts", [(changed.max_attempts, job.id)])
         until_ms = _lease_expiry_ms(store, job, arguments["lease_ms"], job.lease_cap_ms)
         until_ms = max(until_ms, job.lease_until_ms or 0)
         fraction, note = renewal.progress or (None, None)
@@ -361,7 +379,7 @@ def fail_attempt(store: Store, job: Job, event: str, error: str, *, retry: bool 
     after, delay_ms = DEAD, 0
     if store.rules.attempt_ends_cancelled(job.cancel_requested_ms, event):
         after = CANCELLED
-    elif retry and failures < (job.attempts_allowed or job.max_attempts):
+    elif retry and failures < job.attempt_limit:
         delay_ms = _retry_delay_ms(job, failures)
         if not would_miss_deadline(store, job, delay_ms):
             after = SCHEDULED if delay_ms else READY

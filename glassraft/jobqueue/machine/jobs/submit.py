@@ -12,17 +12,15 @@ from glassraft.jobqueue import ids
 from glassraft.jobqueue.canonical_json import canonical
 from glassraft.jobqueue.commands.job_options import DEFAULT_QUEUE, is_debounced
 from glassraft.jobqueue.machine.jobs import debounce
+from glassraft.jobqueue.machine.jobs.attempt_limits import DEFAULT_MAX_ATTEMPTS, NOT_GIVEN
 from glassraft.jobqueue.machine.jobs.edit_queued_job import JobChanges, apply_changes, change_deadline
 from glassraft.jobqueue.machine.jobs.key_resolution import KeyResolution, find_replaceable_job
-from glassraft.jobqueue.machine.state_machine_versions import STATE_MACHINE_V3, STATE_MACHINE_V10
+from glassraft.jobqueue.machine.state_machine_versions import STATE_MACHINE_V3, STATE_MACHINE_V10, STATE_MACHINE_V12
 from glassraft.jobqueue.machine.store import Rejection, Store
 from glassraft.jobqueue.machine.workflows import dependencies, dependency_cycles, job_batches, named_maps
 from glassraft.jobqueue.machine.workflows.dependencies import DependencyLookup, NewJobDependencies
 from glassraft.jobqueue.payload_checksums import arguments_checksum
 from glassraft.jobqueue.states import READY, SCHEDULED, STATE_OF_NONEXISTENT_JOB, WAITING, check_transition
-
-DEFAULT_MAX_ATTEMPTS: Final = 10
-"""Default limit on a job's attempts. With the default backoff, operators have about 2.5 hours to fix a fault."""
 
 SubmittedJobSpec: TypeAlias = dict[str, Any]
 
@@ -141,6 +139,7 @@ def _insert_jobs(
     """Insert new jobs. `lookup` resolves their dependencies, if any, and `batch_ids` maps batch names to IDs."""
     now_ms = store.now_ms
     writes_full_history = not store.is_version_at_least(STATE_MACHINE_V3)
+    default_attempts = NOT_GIVEN if store.is_version_at_least(STATE_MACHINE_V12) else DEFAULT_MAX_ATTEMPTS
     plain_jobs, jobs, payloads, history, due, deadlines, claims = [], [], [], [], [], [], []
     moves: dict[tuple[str, str, str], int] = {}
     links: list[NewJobDependencies] = []
@@ -165,7 +164,7 @@ def _insert_jobs(
         moves[move] = moves.get(move, 0) + 1
         row = (
             job, state, queue, item["task"], get("priority", 0), now_ms, max(at_ms, now_ms),
-            get("max_attempts", DEFAULT_MAX_ATTEMPTS), get("timeout_ms"), get("lease_ms"),
+            get("max_attempts", default_attempts), get("timeout_ms"), get("lease_ms"),
             backoff.get("base_ms"), backoff.get("factor"), backoff.get("cap_ms"), len(args) + len(kwargs),
         )  # fmt: skip
         if item.keys() <= FAST_PATH_JOB_OPTIONS:

@@ -261,12 +261,16 @@ def claim_jobs(scenario: "Scenario", args: list[str]) -> None:
     scenario.world.process_inputs(node, [JobClaimRequest(command, (DEFAULT_QUEUE,), jobs, node.clock.monotonic())])
 
 
-@scenario_command("extend w1 n1", help="ask node n1 to extend the lease on worker w1's job for two more seconds")
+@scenario_command(
+    "extend w1 n1 [attempts=1]",
+    help="ask node n1 to extend the lease on worker w1's job by two seconds, and send its task's max_attempts",
+)
 def extend_job_lease(scenario: "Scenario", args: list[str]) -> None:
-    worker, job, token = _get_worker_and_job(scenario, args)
-    _send_worker_request(
-        scenario, args, "Extend", commands.check_extend_leases_command(worker.name, [[job, token]], 2_000)
-    )
+    has_attempts = len(args) == 3 and args[2].startswith("attempts=")
+    worker, job, token = _get_worker_and_job(scenario, args[:2] if has_attempts else args)
+    declared = parse_positive_int(args[2].removeprefix("attempts="), "attempts") if has_attempts else None
+    arguments = commands.check_extend_leases_command(worker.name, [[job, token, None, None, declared]], 2_000)
+    _send_worker_request(scenario, args, "Extend", arguments)
 
 
 @scenario_command(
