@@ -5,8 +5,8 @@ This package is a Django app. It needs the `django` extra, and docs/how-to/djang
 - tasks_api.py: the names of Django's tasks API, from Django 6 or from its backport.
 - backend.py: `Backend`, which submits jobs and reads their results. options.py holds its settings and job options.
 - registration.py and attempts.py: how a Django task is found and registered, and how a worker runs it.
-- deferred.py: how a submission waits for the caller's transactions. commit_callbacks.py notices every commit, and
-  error_log.py reports a job that is then not submitted.
+- deferred.py: how a submission waits for the caller's transactions. commit_callbacks.py notices every commit,
+  commit.py submits its jobs, and error_log.py reports those that are lost.
 - results.py: the conversion of a job to a `TaskResult`.
 - clients.py: how a process finds the project's cluster.
 - transactions.py, apps.py and dashboard.py: `submit_on_commit`, the system checks and the dashboard's view.

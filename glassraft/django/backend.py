@@ -46,10 +46,6 @@ class Backend(tasks_api.BaseTaskBackend):
         """The backend's `OPTIONS`. They are parsed on first use, so that a system check can report a mistake."""
         return BackendOptions.parse(self.alias, self.options)
 
-    @cached_property
-    def _deferred_submitter(self) -> deferred.DeferredSubmitter:
-        return deferred.DeferredSubmitter()
-
     @property
     def queue(self) -> JobQueue:
         """The client for the backend's cluster."""
@@ -95,6 +91,7 @@ class Backend(tasks_api.BaseTaskBackend):
         """Submit a job and return its `TaskResult`, or that of the existing job that holds its `key`.
 
         With the option `ENQUEUE_ON_COMMIT`, a call inside a transaction submits the job only after the commit.
+        If that fails, the commit raises the error once all its callbacks have run.
         """
         spec = self.build_job_spec(task, args, kwargs)
         # A task may pass its own job's tags on, but a result's ID must belong to one job.
@@ -119,7 +116,7 @@ class Backend(tasks_api.BaseTaskBackend):
             submitted = self._announce(queue, task, tagged_spec, job)
             object.__setattr__(result, "id", submitted.id)  # It differs if another job holds the key.
 
-        self._deferred_submitter.defer(queue, tagged_spec, result.id, open_connections, on_submitted)
+        deferred.defer(queue, tagged_spec, result.id, open_connections, on_submitted)
         return result
 
     def _announce(self, queue: JobQueue, task: Any, spec: Mapping[str, Any], job: Job[Any]) -> Any:

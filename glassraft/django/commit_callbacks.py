@@ -3,31 +3,38 @@
 Django's `on_commit` has two gaps. If a callback raises, the later ones are discarded. And if autocommit is off,
 callbacks run only when it is turned on again, which may never happen. Django has no signal for either case, so this
 module wraps three methods of each connection object for which it makes a callback. Other callbacks are not affected.
+The wrappers also raise the error of a failed submission, once all callbacks have run.
 """
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
 from dataclasses import dataclass
 from functools import partial
 from typing import Any
 
+from glassraft.django.commit import Commit
+
 
 @dataclass
 class _Callback:
-    on_commit: Callable[[BaseException | None], None]
+    on_commit: Callable[[Commit], None]
     is_in_manual_transaction: bool
+    commit: Commit | None = None
     has_run: bool = False
 
-    def run(self, earlier_error: BaseException | None = None) -> None:
-        if not self.has_run:
+    def run(self) -> None:
+        if self.commit is None:  # A test calls it without a commit, as `captureOnCommitCallbacks` does.
+            with _share_commit([self]):
+                self.run()
+        elif not self.has_run:
             self.has_run = True
-            self.on_commit(earlier_error)
+            self.on_commit(self.commit)
 
 
-def make_commit_callback(connection: Any, on_commit: Callable[[BaseException | None], None]) -> Callable[[], None]:
+def make_commit_callback(connection: Any, on_commit: Callable[[Commit], None]) -> Callable[[], None]:
     """Return a callback to register with Django's `on_commit`, inside an atomic block of `connection`.
 
-    If the block is committed, `on_commit` is called once. Its argument is None, or the exception of an earlier callback
-    because of which Django skipped this one.
+    If the block is committed, `on_commit` is called once, even if Django skips the callback.
     """
     callback = _Callback(on_commit, is_in_manual_transaction=not connection.commit_on_exit)
     connection.run_and_clear_commit_hooks = partial(_run_all_callbacks, connection)
@@ -44,14 +51,25 @@ def _find_callback(entry: tuple[Any, Any, bool]) -> _Callback | None:
     return owner if isinstance(owner, _Callback) else None
 
 
-def _run_all_callbacks(connection: Any) -> None:
-    callbacks = [*filter(None, map(_find_callback, connection.run_on_commit))]
+@contextmanager
+def _share_commit(callbacks: Sequence[_Callback]) -> Iterator[None]:
+    """Give the callbacks that the block runs one `Commit`, and then raise its first failure."""
+    commit = Commit()
+    for callback in callbacks:
+        callback.commit = commit
     try:
-        type(connection).run_and_clear_commit_hooks(connection)
+        yield
     except BaseException as error:
+        commit.callback_error = error
         for callback in callbacks:
-            callback.run(error)
+            callback.run()
         raise
+    commit.raise_first_failure()
+
+
+def _run_all_callbacks(connection: Any) -> None:
+    with _share_commit([*filter(None, map(_find_callback, connection.run_on_commit))]):
+        type(connection).run_and_clear_commit_hooks(connection)
 
 
 def _commit(connection: Any) -> None:
@@ -75,10 +93,6 @@ def _run_callbacks_of_manual_transaction(connection: Any) -> None:
         else:
             remaining.append(entry)
     connection.run_on_commit = remaining
-    for position, callback in enumerate(due):
-        try:
+    with _share_commit(due):
+        for callback in due:
             callback.run()
-        except BaseException as error:
-            for skipped in due[position + 1 :]:
-                skipped.run(error)
-            raise

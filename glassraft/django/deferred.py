@@ -5,9 +5,8 @@ calling thread, and submits nothing if one of them is rolled back.
 """
 
 import logging
-import time
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from functools import cache, partial
 from typing import Any, Final
 from weakref import WeakValueDictionary
@@ -16,10 +15,10 @@ from django.db import connections
 
 from glassraft.client.client import JobQueue
 from glassraft.django import tasks_api
+from glassraft.django.commit import Commit, log_skipped_job
 from glassraft.django.commit_callbacks import make_commit_callback
-from glassraft.django.error_log import log_error, log_lost_job, log_skipped_job
+from glassraft.django.error_log import log_error
 from glassraft.django.results import find_job_id
-from glassraft.errors import GlassraftError, NoQuorum, OutcomeUnknown
 from glassraft.jobqueue.ids import is_deferred_id
 from glassraft.rpc.xmlrpc_faults import Fault
 from glassraft.tasks.job_handle import Job
@@ -83,7 +82,6 @@ class _DeferredJob:
     uncommitted_count: int
     dependencies: Sequence["_DeferredJob"]
     """The jobs in `after` that were still deferred. Their tags may find nothing, if other jobs hold their keys."""
-    deferred_at: float = field(default_factory=time.perf_counter)
     callback_error: BaseException | None = None
     job_id: str = ""
 
@@ -96,58 +94,41 @@ _deferred_jobs: Final[WeakValueDictionary[str, _DeferredJob]] = WeakValueDiction
 """The jobs that wait for a commit, by deferred ID. Their commit callbacks keep them alive."""
 
 
-class DeferredSubmitter:
-    """The deferred submissions of one backend object, and so of one thread or request."""
+def defer(
+    queue: JobQueue,
+    spec: Mapping[str, Any],
+    result_id: str,
+    open_connections: Sequence[Any],
+    on_submitted: Callable[[Job[Any]], None],
+) -> None:
+    """Submit a job once all the connections have committed. If that fails, the last commit raises the error."""
+    deferred_ids = filter(is_deferred_id, get_dependencies(spec))
+    dependencies = [*filter(None, map(_deferred_jobs.get, deferred_ids))]
+    job = _DeferredJob(queue, spec, result_id, on_submitted, len(open_connections), dependencies)
+    _deferred_jobs[result_id] = job
+    for connection in open_connections:
+        connection.on_commit(make_commit_callback(connection, partial(_count_commit, job)))
 
-    def __init__(self) -> None:
-        self._outage_noticed_at = float("-inf")
 
-    def defer(
-        self,
-        queue: JobQueue,
-        spec: Mapping[str, Any],
-        result_id: str,
-        open_connections: Sequence[Any],
-        on_submitted: Callable[[Job[Any]], None],
-    ) -> None:
-        """Submit a job once all the connections have committed. A failure is logged, and affects no other callback."""
-        deferred_ids = filter(is_deferred_id, get_dependencies(spec))
-        dependencies = [*filter(None, map(_deferred_jobs.get, deferred_ids))]
-        job = _DeferredJob(queue, spec, result_id, on_submitted, len(open_connections), dependencies)
-        _deferred_jobs[result_id] = job
-        for connection in open_connections:
-            connection.on_commit(make_commit_callback(connection, partial(self._count_commit, job)), robust=True)
+def _count_commit(job: _DeferredJob, commit: Commit) -> None:
+    job.uncommitted_count -= 1
+    if commit.callback_error is not None:
+        job.callback_error = commit.callback_error
+    if job.uncommitted_count > 0:
+        return
+    if job.callback_error is not None:  # It may be that of another database's commit.
+        log_skipped_job(job.description, job.callback_error)
+    else:
+        _submit(job, commit)
 
-    def _count_commit(self, job: _DeferredJob, callback_error: BaseException | None) -> None:
-        job.uncommitted_count -= 1
-        if callback_error is not None:
-            job.callback_error = callback_error
-        if job.uncommitted_count > 0:
-            return
-        if job.callback_error is not None:
-            log_skipped_job(job.description, job.callback_error)
-        elif job.deferred_at < self._outage_noticed_at:
-            # If each job waited, the web server could kill the process at its own timeout, and nothing would be logged.
-            error = NoQuorum("the cluster was unavailable")
-            log_lost_job(job.description, str(error), error)
-        else:
-            self._submit(job)
 
-    def _submit(self, job: _DeferredJob) -> None:
-        try:
-            known_job_ids = {each.result_id: each.job_id for each in job.dependencies}
-            submitted = submit_spec(job.queue, job.spec, known_job_ids)
-        except Exception as error:
-            if isinstance(error, NoQuorum | OutcomeUnknown):
-                self._outage_noticed_at = time.perf_counter()
-            is_certain = isinstance(error, GlassraftError) and not isinstance(error, OutcomeUnknown)
-            log_lost_job(job.description, f"{type(error).__name__}: {error}", error, is_certain=is_certain)
-            return
-        except BaseException as error:
-            log_lost_job(job.description, f"interrupted by {error!r}", error, is_certain=False)
-            raise
-        job.job_id = submitted.id
-        try:
-            job.on_submitted(submitted)
-        except Exception as error:
-            log_error(f"task {job.spec['task']} has job {job.job_id}, but its enqueue then raised {error!r}", error)
+def _submit(job: _DeferredJob, commit: Commit) -> None:
+    known_job_ids = {each.result_id: each.job_id for each in job.dependencies}
+    submitted = commit.submit(job.description, job.queue, partial(submit_spec, job.queue, job.spec, known_job_ids))
+    if submitted is None:
+        return
+    job.job_id = submitted.id
+    try:
+        job.on_submitted(submitted)
+    except Exception as error:
+        log_error(f"task {job.spec['task']} has job {job.job_id}, but its enqueue then raised {error!r}", error)

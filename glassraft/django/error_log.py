@@ -1,4 +1,4 @@
-"""The logging of errors that no caller can catch, such as a failed submission after a commit.
+"""The logging of errors after a commit, such as each job that could not be submitted.
 
 They go where Django logs a failed commit callback. Without `DEBUG`, Django's default logging only mails such errors to
 `ADMINS`, which is empty by default. They are therefore also printed, unless a handler of the site records them.
@@ -12,15 +12,6 @@ from django.conf import settings
 from django.utils.log import AdminEmailHandler, RequireDebugTrue
 
 _LOGGER: Final = logging.getLogger("django.db.backends.base")
-
-
-def log_lost_job(description: str, reason: str, error: BaseException, *, is_certain: bool = True) -> None:
-    outcome = "was not submitted" if is_certain else "may not have been submitted"
-    log_error(f"{description} {outcome} after the commit: {reason}", error)
-
-
-def log_skipped_job(description: str, callback_error: BaseException) -> None:
-    log_lost_job(description, f"an earlier commit callback raised {callback_error!r}", callback_error)
 
 
 def log_error(message: str, error: BaseException) -> None:

@@ -1,16 +1,17 @@
 """Submission of a job when the database transaction commits."""
 
 from collections.abc import Callable
+from functools import partial
 from typing import Any
 
 from django.db import transaction
 
+from glassraft.client.client import JobQueue
 from glassraft.django import tasks_api
 from glassraft.django.backend import Backend
+from glassraft.django.commit import Commit
 from glassraft.django.commit_callbacks import make_commit_callback
-from glassraft.django.error_log import log_skipped_job
 from glassraft.django.options import task_name
-from glassraft.errors import GlassraftError
 from glassraft.tasks.argument_copies import copy_job_spec
 from glassraft.tasks.default_queue import default_queue
 from glassraft.tasks.job_specs import build_job_spec, encode_job_as_json
@@ -22,8 +23,9 @@ def submit_on_commit(task: Any, /, *args: Any, **kwargs: Any) -> None:
     A worker could otherwise start the job before the rows that it needs are visible. Nothing is submitted after a
     rollback. The arguments are checked and copied now, so that a mistake still rolls the transaction back.
 
-    The commit and the submission are not atomic: if the process dies between them, or the cluster is unavailable,
-    the transaction stays committed but the job is never submitted.
+    The commit and the submission are not atomic. If the submission fails, the transaction stays committed, the loss is
+    logged, and the commit raises the error once all its callbacks have run. The job is also lost if the process dies
+    between the two.
 
     Args:
         task: A Django task or a Glassraft task, possibly with options.
@@ -35,30 +37,25 @@ def submit_on_commit(task: Any, /, *args: Any, **kwargs: Any) -> None:
         TypeError: An argument of a Django task is not JSON-serializable.
     """
     if isinstance(task, tasks_api.Task):
+        queue = None
         if isinstance(backend := task.get_backend(), Backend):
             encode_job_as_json(backend.build_job_spec(task, args, kwargs))
+            queue = backend.queue
         json_args, json_kwargs = tasks_api.normalize_json([args, kwargs])
-        _submit_after_commit(task_name(task), lambda: task.enqueue(*json_args, **json_kwargs))
+        _submit_after_commit(task_name(task), queue, lambda: task.enqueue(*json_args, **json_kwargs))
     else:
         spec = copy_job_spec(build_job_spec(task, args, kwargs))
         queue = default_queue()
         encode_job_as_json(spec)
-        _submit_after_commit(spec["task"], lambda: queue.submit_many([spec]))
+        _submit_after_commit(spec["task"], queue, partial(queue.submit_many, [spec]))
 
 
-def _submit_after_commit(name: str, submit: Callable[[], object]) -> None:
-    def on_commit(earlier_error: BaseException | None = None) -> None:
-        if earlier_error is not None:
-            log_skipped_job(f"task {name}", earlier_error)
-            return
-        try:
-            submit()
-        except GlassraftError as error:
-            error.add_note(f"This happened while submitting task {name} after the commit.")
-            raise
+def _submit_after_commit(name: str, queue: JobQueue | None, submit: Callable[[], object]) -> None:
+    def on_commit(commit: Commit) -> None:
+        commit.submit(f"task {name}", queue, submit)
 
     connection = transaction.get_connection()
     if connection.in_atomic_block:
         transaction.on_commit(make_commit_callback(connection, on_commit))
     else:
-        transaction.on_commit(on_commit)  # Django calls it at once, or rejects it if autocommit is off.
+        transaction.on_commit(submit)  # Django calls it at once, or rejects it if autocommit is off.

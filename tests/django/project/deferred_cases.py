@@ -42,7 +42,7 @@ def without_autocommit():
 
 
 def fail(**_):
-    raise ZeroDivisionError
+    raise ZeroDivisionError("the callback failed")
 
 
 def enqueue_behind_failing_callback():
@@ -172,16 +172,19 @@ class Deferred(WithQueue, TransactionTestCase):
         with pytest.raises(TaskResultDoesNotExist):
             keyed.get_result(stored_id)
 
-    def test_outage_is_awaited_once_per_commit_and_logged_for_each_job(self):
+    def test_outage_is_awaited_once_logged_for_each_job_and_raised_after_all_callbacks(self):
         later_callback = mock.Mock()
         with (
             mock.patch.object(JobQueue, "submit", side_effect=NoQuorum("no leader")) as submit,
             self.assertLogs("django.db", "ERROR") as logs,
+            self.assertRaisesMessage(NoQuorum, "no leader") as raised,
             transaction.atomic(),
         ):
+            Order.objects.create()
             results = [tasks.add.enqueue(1, number) for number in range(3)]
             transaction.on_commit(later_callback)
-        assert (submit.call_count, later_callback.call_count) == (1, 1)
+        assert (submit.call_count, later_callback.call_count, Order.objects.count()) == (1, 1, 1)
+        assert results[0].id in raised.exception.__notes__[0]
         assert all(result.id in line for result, line in zip(results, logs.output, strict=True))
         with transaction.atomic():
             tasks.add.enqueue(1, 1)
@@ -189,11 +192,27 @@ class Deferred(WithQueue, TransactionTestCase):
 
     def test_rejected_job_does_not_affect_the_next(self):
         refusing = tasks.add.using(key="k", on_conflict="refuse")
-        with self.assertLogs("django.db", "ERROR") as logs, transaction.atomic():
+        with (
+            self.assertLogs("django.db", "ERROR") as logs,
+            self.assertRaisesMessage(Fault, "key"),
+            transaction.atomic(),
+        ):
             for each in (refusing, refusing, tasks.add):
                 each.enqueue(1, 1)
         assert [type(record.exc_info[1]) for record in logs.records] == [Fault]
         assert self.count_jobs() == 2
+
+    def test_loss_is_raised_by_the_last_of_several_commits(self):
+        with (
+            mock.patch.object(JobQueue, "submit", side_effect=NoQuorum("no leader")),
+            self.assertLogs("django.db", "ERROR"),
+            self.assertRaisesMessage(NoQuorum, "no leader"),
+            transaction.atomic("archive"),
+        ):
+            with transaction.atomic():
+                tasks.add.enqueue(1, 1)
+            Order.objects.using("archive").create()
+        assert Order.objects.using("archive").count() == 1
 
     def test_submit_on_commit_is_not_deferred_twice(self):
         with transaction.atomic():
@@ -208,6 +227,7 @@ class Reports(WithQueue, TransactionTestCase):
         with (
             redirect_stderr(StringIO()) as stderr,
             mock.patch.object(JobQueue, "submit", side_effect=error),
+            pytest.raises(type(error)),
             transaction.atomic(),
         ):
             tasks.add.enqueue(1, 1)
@@ -256,21 +276,42 @@ class Reports(WithQueue, TransactionTestCase):
         assert f"task shop.tasks.echo_async (result {dropped.id}) was not submitted" in line
         assert self.count_jobs() == 1
 
-    def test_submit_on_commit_raises_its_own_error_and_reports_the_jobs_behind_it(self):
+    def test_submit_on_commit_waits_once_logs_each_job_and_raises_after_all_callbacks(self):
+        later_callback = mock.Mock()
+
         @transaction.atomic
-        def submit_two():
+        def submit_three():
             submit_on_commit(tasks.add, 1, 1)
-            submit_on_commit(tasks.echo_async, 3)
+            submit_on_commit(tasks.native, 2)
+            tasks.echo_async.enqueue(3)
+            transaction.on_commit(later_callback)
 
         with (
-            override_settings(TASKS=backend_with()),
+            mock.patch.object(JobQueue, "_call_in_session", side_effect=NoQuorum("no leader")) as call,
+            self.assertLogs("django.db") as logs,
+            pytest.raises(NoQuorum, match=r"is committed, but task shop\.tasks\.add was not submitted"),
+        ):
+            submit_three()
+        assert (call.call_count, later_callback.call_count) == (1, 1)
+        assert all(name in line for name, line in zip(("add", "native", "echo_async"), logs.output, strict=True))
+
+    def test_job_behind_a_rejected_one_of_submit_on_commit_is_submitted(self):
+        refusing = tasks.native.options(key="k", on_conflict="refuse")
+        with self.assertLogs("django.db"), self.assertRaisesMessage(Fault, "key"), transaction.atomic():
+            for each in (refusing, refusing, tasks.native):
+                submit_on_commit(each, 1)
+        assert self.count_jobs() == 2
+
+    def test_exception_of_a_later_callback_takes_precedence_over_a_logged_loss(self):
+        with (
             mock.patch.object(JobQueue, "submit", side_effect=NoQuorum("no leader")),
             self.assertLogs("django.db") as logs,
-            pytest.raises(NoQuorum, match=r"task shop\.tasks\.add"),
+            self.assertRaisesMessage(ZeroDivisionError, "the callback failed"),
+            transaction.atomic(),
         ):
-            submit_two()
-        [line] = logs.output
-        assert "task shop.tasks.echo_async was not submitted" in line
+            tasks.add.enqueue(1, 1)
+            transaction.on_commit(fail)
+        assert len(logs.output) == 1
 
     def test_submit_on_commit_works_without_autocommit(self):
         with without_autocommit():
@@ -362,6 +403,17 @@ class ManualTransactions(WithQueue, TransactionTestCase):
                 transaction.commit()
         assert self.count_jobs() == 0
 
+    def test_commit_raises_a_rejection_after_it_has_submitted_the_other_jobs(self):
+        refusing = tasks.add.using(key="k", on_conflict="refuse")
+        with without_autocommit():
+            Order.objects.create()
+            with transaction.atomic():
+                for each in (refusing, refusing, tasks.add):
+                    each.enqueue(1, 1)
+            with self.assertLogs("django.db"), pytest.raises(Fault):
+                transaction.commit()
+        assert (Order.objects.count(), self.count_jobs()) == (1, 2)
+
     def test_job_is_submitted_at_once_without_atomic(self):
         with without_autocommit():
             tasks.add.enqueue(1, 1)
@@ -395,8 +447,12 @@ class Dependencies(WithQueue, TransactionTestCase):
             tasks.add.using(after=[keyed.enqueue(2, 2).id], priority=1).enqueue(3, 3)
         assert [job.result() for job in drain()] == [2, 6]
 
-    def test_dependency_without_a_job_is_reported_or_raised(self):
-        with self.assertLogs("django.db") as logs, transaction.atomic():
+    def test_dependency_without_a_job_is_reported_and_raised(self):
+        with (
+            self.assertLogs("django.db") as logs,
+            self.assertRaisesMessage(Fault, "does not exist"),
+            transaction.atomic(),
+        ):
             with rolled_back():
                 missing = tasks.add.enqueue(1, 1)
             tasks.echo_async.using(after=[missing.id]).enqueue(2)
@@ -431,6 +487,16 @@ class InTestCase(WithQueue, TestCase):
                 tasks.add.enqueue(2, 2)
             assert self.count_jobs() == 1
         assert self.count_jobs() == 2
+
+    def test_captured_callback_raises_a_loss(self):
+        with (
+            mock.patch.object(JobQueue, "submit", side_effect=NoQuorum("no leader")),
+            self.assertLogs("django.db"),
+            pytest.raises(NoQuorum),
+            self.captureOnCommitCallbacks(execute=True),
+            transaction.atomic(),
+        ):
+            tasks.add.enqueue(1, 1)
 
     async def test_drained_tasks_see_the_rows_of_an_async_test(self):
         await Order.objects.acreate()

@@ -59,7 +59,7 @@ class Recovery(TransactionTestCase):
         drain()
         place_order("waiting")
         outage = mock.patch.object(JobQueue, "submit", side_effect=NoQuorum("no leader"))
-        with outage, self.assertLogs("django.db", "ERROR"):
+        with outage, self.assertLogs("django.db", "ERROR"), self.assertRaisesMessage(NoQuorum, "no leader"):
             place_order("lost")
 
         overdue = list_overdue_work()
