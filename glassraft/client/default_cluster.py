@@ -4,6 +4,7 @@ An application creates its client at import, in a factory or in a lifespan, wher
 redirection therefore applies to each call, whenever the client was created.
 """
 
+import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any
@@ -31,7 +32,23 @@ def redirect_default_cluster(transport: Transport) -> Iterator[None]:
 
 
 def is_default_cluster_redirected() -> bool:
-    return _test_transport is not None
+    return _test_transport is not None or is_django_test_running()
+
+
+def is_django_test_running() -> bool:
+    """Return True between Django's `setup_test_environment` and its teardown, which every test runner calls.
+
+    Production code can have every public sign of that, such as `mail.outbox` or an import of `django.test`.
+    """
+    return hasattr(getattr(sys.modules.get("django.test.utils"), "_TestState", None), "saved_data")
+
+
+def _find_test_transport() -> Transport | None:
+    if _test_transport is None and is_django_test_running():
+        from glassraft.client import django_test_queue  # Imported lazily because it loads server code.
+
+        return django_test_queue.TRANSPORT
+    return _test_transport
 
 
 class DefaultClusterTransport:
@@ -49,13 +66,13 @@ class DefaultClusterTransport:
         self._location = location
         self.leader_client: LeaderClient | None = None
         """None until the lookup succeeds. Until then, the calls of different threads may go to different queues."""
-        if _test_transport is None and _is_cluster_configured():
+        if not is_default_cluster_redirected() and (location is not None or _is_cluster_configured()):
             self._look_up_cluster()
 
     @property
     def target(self) -> Transport:
         """The transport that serves calls now. Raises `BadArgument` or `ConfigError` if the lookup fails."""
-        return _test_transport or self.leader_client or _find_worker_transport() or self._look_up_cluster()
+        return _find_test_transport() or self.leader_client or _find_worker_transport() or self._look_up_cluster()
 
     @property
     def manual_clock(self) -> Clock | None:

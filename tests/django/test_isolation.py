@@ -1,12 +1,13 @@
-"""A test with the `job_queue` fixture reaches the cluster in Django's settings only if it selects that cluster."""
+"""A test of a Django project reaches the cluster in the settings only if it selects that cluster."""
 
+import shutil
 import sys
 from pathlib import Path
 
 import pytest
 
 from glassraft import JobQueue
-from tests.django.processes import project_environment, run
+from tests.django.processes import MANAGE, PROJECT, project_environment, run
 
 TESTS = """
 import os
@@ -41,6 +42,70 @@ def test_without_job_queue():
     kept_clients[0].submit("t", "kept client")
 """
 
+STARTUP = """
+import os
+from glassraft import JobQueue, configure
+from glassraft.django import get_queue
+
+kept_clients = [get_queue(), JobQueue()]
+configure(JobQueue(os.environ["SHOP_CLUSTER"]))
+"""
+
+PYTEST_DJANGO_TESTS = """
+import django, pytest
+django.setup()
+from django.test import utils
+from glassraft.testing import drain
+from shop.tasks import add
+
+pytest_plugins = ["glassraft.pytest_plugin"]
+
+@pytest.fixture(autouse=True, scope="session")
+def django_test_environment():  # As in pytest-django, which would affect all other tests if it were installed.
+    utils.setup_test_environment()
+    yield
+    utils.teardown_test_environment()
+
+@pytest.fixture
+def early():
+    add.enqueue(1, 1)
+    yield
+    add.enqueue("after the test", "")
+
+@pytest.mark.parametrize("repetition", ["first run", "second run"])
+def test_jobs_of_the_test_and_its_fixtures(early, repetition):
+    add.enqueue(2, 2)
+    assert [job.result() for job in drain()] == [2, 4]
+
+def test_job_queue_takes_precedence(job_queue):
+    add.enqueue(1, 1)
+    assert len(job_queue.list()["jobs"]) == 1
+"""
+
+PRODUCTION = """
+import django, pytest
+django.setup()
+from django.core import mail
+from django.test import Client, utils
+from shop.tasks import add
+
+Client().get("/missing")
+mail.get_connection("django.core.mail.backends.locmem.EmailBackend")
+assert mail.outbox == []
+add.enqueue("production", "")
+utils.setup_test_environment()
+add.enqueue("in the tests", "")
+utils.teardown_test_environment()
+add.enqueue("after the tests", "")
+"""
+
+
+def take_first_arguments(queue: JobQueue) -> list[object]:
+    """Return the first argument of each ready job, newest first, and cancel the jobs for the sake of the next test."""
+    jobs = [job["id"] for job in queue.list(state="ready")["jobs"]]
+    queue.cancel_many(jobs)
+    return [queue.get(job)["args"][0] for job in jobs]
+
 
 @pytest.mark.thorough
 def test_jobs_of_a_fixture_that_precedes_job_queue_are_discarded(address: str, queue: JobQueue, tmp_path: Path) -> None:
@@ -49,5 +114,40 @@ def test_jobs_of_a_fixture_that_precedes_job_queue_are_discarded(address: str, q
     environment["GLASSRAFT_CLUSTER"] = str(tmp_path / "missing.json")  # The settings take precedence.
     process = run([sys.executable, "-m", "pytest"], tmp_path, environment)
     assert process.returncode == 0, process.stdout
-    arguments = [queue.get(job["id"])["args"][0] for job in queue.list()["jobs"]]
-    assert arguments == ["kept client", "without job_queue", "selected"]
+    assert take_first_arguments(queue) == ["kept client", "without job_queue", "selected"]
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("processes", [1, 2])
+def test_each_test_of_djangos_runner_has_its_own_queue(
+    processes: int, address: str, queue: JobQueue, tmp_path: Path
+) -> None:
+    (tmp_path / "startup").mkdir()
+    (tmp_path / "startup" / "__init__.py").touch()
+    (tmp_path / "startup" / "models.py").write_text(STARTUP, encoding="utf-8")
+    settings = "from settings import *\nINSTALLED_APPS += ['startup']\nSTATIC_URL = 'static/'\n"
+    (tmp_path / "startup_settings.py").write_text(settings, encoding="utf-8")
+    shutil.copy(PROJECT / "isolation_cases.py", tmp_path / "test_cases.py")
+    environment = project_environment(SHOP_CLUSTER=address, GLASSRAFT_CLUSTER=address, TMPDIR=str(tmp_path))
+    process = run([*MANAGE, "test", "--settings", "startup_settings", "--parallel", processes], tmp_path, environment)
+    assert process.returncode == 0, process.stderr
+    assert take_first_arguments(queue) == ["selected"] * 2
+    assert [*tmp_path.glob("glassraft-*")] == []
+
+
+@pytest.mark.thorough
+def test_each_test_of_pytest_django_has_its_own_queue(address: str, queue: JobQueue, tmp_path: Path) -> None:
+    (tmp_path / "test_shop.py").write_text(PYTEST_DJANGO_TESTS, encoding="utf-8")
+    environment = project_environment(SHOP_CLUSTER=address, PYTEST_DISABLE_PLUGIN_AUTOLOAD="1")
+    process = run([sys.executable, "-m", "pytest"], tmp_path, environment)
+    assert process.returncode == 0, process.stdout
+    assert take_first_arguments(queue) == []
+
+
+@pytest.mark.thorough
+def test_production_code_that_resembles_a_test_reaches_the_cluster(
+    address: str, queue: JobQueue, tmp_path: Path
+) -> None:
+    process = run([sys.executable, "-c", PRODUCTION], tmp_path, project_environment(SHOP_CLUSTER=address))
+    assert process.returncode == 0, process.stderr
+    assert take_first_arguments(queue) == ["after the tests", "production"]

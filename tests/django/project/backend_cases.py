@@ -437,6 +437,9 @@ class OnCommit(QueueTestCase):
 
 
 class Settings(TestCase):
+    def setUp(self):
+        self.enterContext(mock.patch("django.test.utils._TestState", object))  # As in production.
+
     def problems(self):
         return {each.id: each.msg for each in checks.run_checks()}
 

@@ -1,0 +1,52 @@
+"""The queue that replaces the default cluster while Django's tests run, as `mail.outbox` replaces the mail server.
+
+Neither Django nor unittest announces the start of a test. Each call therefore checks which test is running, and opens
+an empty queue if that has changed. Tests that submit nothing open none.
+"""
+
+import os
+import threading
+import unittest
+from typing import Any, Final
+
+from glassraft.embedded.transport import DEFAULT_TIMEOUT_S, EmbeddedTransport
+
+
+class DjangoTestTransport:
+    """A transport to the running test's embedded queue. All threads share it, including that of a live server."""
+
+    def __init__(self) -> None:
+        self.timeout_s = DEFAULT_TIMEOUT_S
+        self._lock = threading.RLock()
+        self._test: object = None
+        self._transport: EmbeddedTransport | None = None
+
+    def call(self, method: str, *params: Any, **options: Any) -> Any:
+        with self._lock:
+            test = _identify_running_test()
+            if self._transport is None or test != self._test:
+                self.close()
+                self._test = test
+                self._transport = EmbeddedTransport()
+                unittest.addModuleCleanup(self.close)  # The processes of `test --parallel` run no exit handlers.
+            transport = self._transport
+        return transport.call(method, *params, **options)
+
+    def close(self) -> None:
+        with self._lock:
+            if self._transport is not None:
+                self._transport.close()
+                self._transport = None
+
+
+def _identify_running_test() -> object:
+    """Return a value that changes when pytest or a runner of unittest starts a test.
+
+    A new `mail.outbox` is no such value, because tests also assign one to discard their mail.
+    """
+    pytest_name = os.environ.get("PYTEST_CURRENT_TEST", "").rpartition(" ")[0]  # The last word is the phase.
+    results = [*vars(unittest.signals)["_results"]]  # Each runner has called `unittest.registerResult`.
+    return pytest_name, [(result, result.testsRun) for result in results[-1:]]
+
+
+TRANSPORT: Final = DjangoTestTransport()
