@@ -5,12 +5,10 @@ import time
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
-from glassraft.cli.format.output import print_warning
 from glassraft.errors import BadArgument
 from glassraft.jobqueue.commands.job_options import JOB_OPTION_VALIDATORS
-from glassraft.jobqueue.states import CANCELLED, DEAD, SUCCEEDED, WAITING
+from glassraft.jobqueue.states import CANCELLED, DEAD
 from glassraft.tasks.job_specs import get_dependencies
-from glassraft.util.plurals import format_count
 
 _BACKOFF_FIELDS: Final = ("base_ms", "factor", "cap_ms", "delays")
 
@@ -68,40 +66,23 @@ def _make_backoff_submittable(stored: Mapping[str, Any]) -> Mapping[str, Any]:
     return {"factor": stored["factor"] / 1_000} if set(stored) == {"factor"} else stored
 
 
-def warn_about_uncopied_dependencies(entries: Sequence[tuple[int, Any]]) -> None:
-    """Warn about exported jobs that depend on a batch, or on a job outside the file."""
-    kept = dropped = 0
-    for _, value in entries:
-        if is_exported(value):
-            after = _dependencies_of_copy(value)
-            kept += any(isinstance(each, str) for each in after)
-            dropped += len(after) < len(get_dependencies(value))
-    for count, effect in ((kept, "depend on the originals"), (dropped, "run without them and their results")):
-        if count:
-            print_warning(f"some dependencies of {format_count(count, 'job')} are not copied, so the copies {effect}")
+def list_original_dependencies(value: Any) -> tuple[str, ...]:
+    """Return the IDs of the jobs and batches outside the file on which the copy of an exported job depends."""
+    return tuple(each for each in _dependencies_of_copy(value) if isinstance(each, str)) if is_exported(value) else ()
 
 
-def find_deleted_dependencies(value: Any) -> tuple[str, ...]:
-    """Return the IDs that the copy of an exported job depends on, although the export marks them as deleted."""
-    if not is_exported(value):
-        return ()
-    deleted = value.get("deleted_dependencies") or {}
-    return tuple(each for each in _dependencies_of_copy(value) if isinstance(each, str) and each in deleted)
+def find_failed_batch(value: Any) -> str | None:
+    """Return the name of an exported job's batch if the job is dead or cancelled, or else None."""
+    if is_exported(value) and value.get("batch") and value.get("state") in (DEAD, CANCELLED):
+        return str(value["batch"])
+    return None
 
 
 def _dependencies_of_copy(exported: Mapping[str, Any]) -> list[Any]:
-    """Return the dependencies that are in the file, and the others too unless they were already met."""
-    after = get_dependencies(exported)
-    if not after or not _has_unmet_dependencies(exported):
-        return [each for each in after if isinstance(each, int)]
+    """Return a job's dependencies, except deleted ones that had no result and did not keep it from running."""
     deleted = exported.get("deleted_dependencies") or {}
-    return [each for each in after if deleted.get(each) not in (SUCCEEDED, "empty")]
-
-
-def _has_unmet_dependencies(exported: Mapping[str, Any]) -> bool:
-    """Return True if a job is waiting, or has ended without ever being due."""
-    states = {exported.get("state"), *(row.get("to") for row in exported.get("history") or ())}
-    return exported.get("state") == WAITING or (WAITING in states and states <= {WAITING, CANCELLED, DEAD})
+    irrelevant = ("empty", "failed") if exported.get("on_dependency") == "run" else ("empty",)
+    return [each for each in get_dependencies(exported) if deleted.get(each) not in irrelevant]
 
 
 def _obsolete_times(exported: Mapping[str, Any], *, has_dependencies: bool) -> list[str]:

@@ -1,53 +1,68 @@
-"""The check that keeps `submit --from` from stopping halfway at an exported job whose dependency was deleted."""
+"""The check for exported jobs whose copies would lack a dependency, and so must not be submitted by `submit --from`."""
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
+from functools import cache
 
 from glassraft.cli.job_file import JobLine
+from glassraft.cli.submit_resume_journal import REJECTED
 from glassraft.client.client import JobQueue
-from glassraft.errors import BadArgument
 from glassraft.rpc.xmlrpc_faults import Fault
 
 
-def reject_missing_dependencies(queue: JobQueue, name: str, lines: Sequence[JobLine], first_position: int) -> None:
-    """Raise `BadArgument` if a job needs a dependency that its export marks as deleted and that the cluster lacks.
+def find_jobs_to_reject(queue: JobQueue, lines: Sequence[JobLine], ids: Sequence[str]) -> dict[int, str]:
+    """Return the reason for each job that lacks a dependency, or depends on such a job, by its position in `lines`.
 
-    `lines` holds the jobs that remain to be submitted, and `after` refers to the first of them as `first_position`.
-    Jobs with a key are exempt, because the key's holder may have the same dependencies, which then need not exist.
+    `ids` holds the IDs of the first lines, which an interrupted run has already submitted or rejected.
     """
-    suspects = {
-        position: line
-        for position, line in enumerate(lines, first_position)
-        if line.deleted_dependencies and "key" not in line.job
-    }
-    deleted = {each for line in suspects.values() for each in line.deleted_dependencies}
-    missing = {each for each in deleted if not _is_job_or_batch(queue, each)}
-    if not missing:
-        return
-    rejected = {at: line for at, line in suspects.items() if missing.intersection(line.deleted_dependencies)}
-    with_dependents = dict(rejected)
-    for position, line in enumerate(lines, first_position):
-        if any(each in with_dependents for each in line.job.get("after", ())):
-            with_dependents[position] = line
-    raise BadArgument(
-        f'{name}: "after" on {_format_line_numbers(rejected.values())} names a deleted job or batch, such as '
-        f'{min(missing)}; to run without it, remove the IDs in "deleted_dependencies" from "after", '
-        f"or else delete the jobs on {_format_line_numbers(with_dependents.values())}"
+    failed_batches = {line.failed_batch for line in lines if line.failed_batch}
+
+    @cache
+    def describe_problem(dependency: str) -> str:
+        if _has_job(queue, dependency):
+            return ""
+        batch = _find_batch_name(queue, dependency)
+        if batch is None:
+            return f"this cluster lacks its dependency {dependency}"
+        if batch in failed_batches:
+            return f"it depends on batch {dependency}, and would not wait for the copies of that batch's failed jobs"
+        return ""
+
+    reasons: dict[int, str] = {}
+    for position, line in enumerate(lines):
+        if position < len(ids) and ids[position] != REJECTED:
+            continue
+        if rejected := [each for each in line.job.get("after", ()) if each in reasons]:
+            reasons[position] = f"it depends on the job on line {lines[rejected[0]].number}"
+        elif problem := next(filter(None, map(describe_problem, line.original_dependencies)), ""):
+            reasons[position] = problem
+        elif position < len(ids):
+            reasons[position] = "it lacked a dependency before the interruption"
+    return reasons
+
+
+def format_rejections(name: str, lines: Sequence[JobLine], reasons: dict[int, str]) -> str:
+    numbered = sorted((lines[position].number, reason) for position, reason in reasons.items())
+    remedy = (
+        f"submitted {len(lines) - len(reasons):,} of {len(lines):,} jobs. To run the others, copy only their lines to "
+        'a new file, and remove those dependencies from "after"; the jobs then lack their results'
     )
+    return "\n".join([*(f"{name}:{number}: not submitted: {reason}" for number, reason in numbered), remedy])
 
 
-def _is_job_or_batch(queue: JobQueue, dependency: str) -> bool:
-    for fetch in (queue.get, queue.get_batch):
-        try:
-            fetch(dependency)
-        except Fault as fault:
-            if fault.name != "not_found":
-                raise
-        else:
-            return True
-    return False
+def _has_job(queue: JobQueue, id: str) -> bool:
+    try:
+        queue.get(id)
+    except Fault as fault:
+        if fault.name != "not_found":
+            raise
+        return False
+    return True
 
 
-def _format_line_numbers(lines: Iterable[JobLine]) -> str:
-    numbers = sorted({line.number for line in lines})
-    noun = "line" if len(numbers) == 1 else "lines"
-    return f"{noun} {', '.join(map(str, numbers))}"
+def _find_batch_name(queue: JobQueue, id: str) -> str | None:
+    try:
+        return queue.get_batch(id)["name"]
+    except Fault as fault:
+        if fault.name != "not_found":
+            raise
+        return None

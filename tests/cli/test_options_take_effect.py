@@ -146,20 +146,19 @@ def test_copy_waits_for_an_unmet_dependency_outside_the_file(submit: Submit, run
     first = queue.submit("step")
     queue.cancel(queue.submit("step", after=[first]))
     [copy], warnings = submit(run("export", "--full", "--state", "cancelled")[1])
-    assert (copy["state"], copy["after"]) == ("waiting", [first])
-    assert "depend on the originals" in warnings
+    assert (copy["state"], copy["after"], warnings) == ("waiting", [first], "")
 
 
-def test_met_dependency_is_kept_only_within_the_file(submit: Submit, run: Run, queue: JobQueue) -> None:
-    queue.submit("step", after=[queue.submit("step")])
+def test_met_dependency_refers_to_its_copy_or_else_to_the_original(submit: Submit, run: Run, queue: JobQueue) -> None:
+    original = queue.submit("step")
+    queue.submit("step", after=[original])
     while claimed := queue.take("worker"):
         queue.complete_many((job["id"], job["token"], None) for job in claimed)
     exported = run("export", "--full")[1]
     (first, last), _ = submit(exported)
     assert last["after"] == [first["id"]]
     [alone], warnings = submit(exported.splitlines()[0])
-    assert alone["state"] == "ready"
-    assert "run without them" in warnings
+    assert (alone["state"], alone["after"], warnings) == ("ready", [original], "")
 
 
 def test_truncated_list_of_batches_is_reported(run: Run, queue: JobQueue) -> None:
