@@ -80,6 +80,8 @@ class BulkOperationsMixin:
     def retry_where(self, *, attempts: int = 0, dependents: bool = True, **wanted: Any) -> Bulk:
         """Start retrying all dead and cancelled jobs that match a filter.
 
+        A job with a dependency that stays failed is refused, unless it has `on_dependency="run"`.
+
         Args:
             attempts: Number of new attempts to allow each job, or 0 for its original `max_attempts`.
             dependents: Also restore the jobs that were cancelled because they depend on these jobs.

@@ -324,6 +324,7 @@ class QueueReadRpcHandlers:
 
         `GetBulk` returns `{"bulk": JSON object}` with `id`, `op`, `filter`, `is_done`, `done` (progress in
         thousandths), `looked_at`, `changed`, `refused` (jobs that could not be changed), `began_ms` and `finished_ms`.
+        From state machine version 12, `refusals` has the first ten refused jobs, if any, as `Cancel` reports them.
         From a day after the operation ends, it fails with `not_found`.
         """
         not_found_message = f"there is no bulk operation {bulk!r}"

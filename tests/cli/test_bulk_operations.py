@@ -74,4 +74,9 @@ def test_operation_is_said_to_continue_after_ctrl_c_or_an_outage_that_follows_it
 def test_bulk_progress_reports_rejected_jobs() -> None:
     progress = {"op": "Purge", "changed": 1_200, "refused": 3, "is_done": False, "done": 500}
     assert batches.format_bulk_progress(progress) == "1,200 jobs purged so far; 3 could not be changed"
+    progress["refusals"] = [{"job": "a1", "ok": False, "message": "job a1 is running"}]
+    assert batches.format_bulk_status(progress).splitlines()[1:] == [
+        "job a1 is running",
+        "and 2 more; `list` with the same filter shows them",
+    ]
     assert batches.format_batch_list([]) == "no batches"

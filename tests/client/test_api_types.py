@@ -152,6 +152,11 @@ def exercise_bulk_operations(check, queue):
     filters = {"queue": "mail", "tag": "red", "batch": "invoices", "partition": "ada", "before": "2099-01-01 00:00"}
     filters |= {"worker": "w", "arguments": "a", "error": "e", "error_pattern": "e", "since": 1}
     check(queue.retry_where(state="dead", **filters).refresh)
+    queue.cancel(queue.submit("replaced", key="replaced"))
+    queue.submit("replaced", key="replaced")
+    refused = queue.retry_where(task="replaced")
+    refused.wait(20)
+    check(refused.refresh)
 
 
 def exercise_settings(check, queue):

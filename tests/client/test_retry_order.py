@@ -91,3 +91,15 @@ def test_busy_job_that_is_restored_meanwhile_is_reported_as_retried(queue, monke
     assert queue.retry_many([first, last], attempts=77)[1] == {"job": last, "ok": True, "state": "waiting"}
     assert "attempts_allowed" not in queue.get(last)
     assert queue.retry_many([last])[0]["why"] == "wrong_state"
+
+
+@pytest.mark.parametrize("is_indirect", [False, True])
+def test_last_step_waits_for_newer_jobs_in_a_list_of_more_than_1000_ids(queue, is_indirect):
+    with queue.batch() as batch:
+        dependency = queue.submit("total", after=[batch]) if is_indirect else batch
+        last = queue.submit("cleanup", after=[dependency], on_dependency="run")
+        unrelated = queue.submit_many([{"task": "mail"}] * 1_000)
+        member = batch.submit("part")
+    queue.cancel_many([last, *unrelated, member])
+    results = queue.retry_many([last, *unrelated, member])
+    assert [result["state"] for result in results] == ["waiting", *["ready"] * 1_001]

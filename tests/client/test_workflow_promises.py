@@ -14,7 +14,7 @@ from glassraft import NotFinished, ResultsGone
 from tests.client.workflow_driver import run_seed
 from tests.client.workflow_steps import FAILED, UNFINISHED, Step
 
-RARE_SEEDS = (35, 37, 41, 63, 107, 153, 272)
+RARE_SEEDS = (35, 37, 41, 50, 63, 107, 153, 272)
 """Seeds with a passed deadline, a held key, an unusual override, a pruned empty batch, or an early last step."""
 
 Promise = Callable[[Step], None]
@@ -29,23 +29,13 @@ def promise(check: Promise) -> Promise:
 # Dependencies
 
 
-def find_ancestors(step: Step, job: str) -> set[str]:
-    """Return the jobs before this one that the call has retried or restored."""
-    inputs = step.after.inputs(job) & step.revived
-    return inputs.union(*(find_ancestors(step, each) for each in inputs))
-
-
 @promise
-def job_waits_until_its_dependencies_have_finished(step: Step) -> None:
+def no_step_starts_before_its_dependencies_unless_it_was_retried_by_its_id(step: Step) -> None:
+    view = step.after
     for job in step.stopped_waiting:
-        if job in step.call.retried:
-            assert not step.before.unfinished_dependencies(job), job
-            for skipped in step.after.inputs(job) & step.revived:
-                # The manual's exception is a job that is older than the jobs of a batch before it.
-                assert max({skipped} | find_ancestors(step, skipped)) > job, job
-                assert skipped in step.restored or (step.call.by_filter and skipped > job), job
-        else:
-            assert not step.after.unfinished_dependencies(job), job
+        assert not view.unfinished_dependencies(job), job
+        if not view.runs_after_failure(job):
+            assert view.failed_dependencies(job) <= view.overrides.get(job, set()), job
 
 
 @promise
@@ -104,9 +94,11 @@ def job_that_the_user_cancelled_stays_cancelled_until_the_user_retries_it(step: 
 
 
 @promise
-def selected_job_is_retried_unless_its_key_is_held(step: Step) -> None:
+def selected_job_is_retried_unless_its_key_is_held_or_a_filter_would_skip_a_step(step: Step) -> None:
+    view = step.after
     for job in set(step.call.retried) - step.revived:
-        assert step.after.is_key_held_by_another(job), job
+        would_skip_step = step.call.by_filter and view.failed_dependencies(job) and not view.runs_after_failure(job)
+        assert view.is_key_held_by_another(job) or would_skip_step, job
 
 
 @promise
@@ -126,10 +118,17 @@ def job_is_not_restored_while_a_dependency_is_failed(step: Step) -> None:
 
 
 @promise
-def job_is_restored_once_no_dependency_is_failed_unless_its_key_is_held(step: Step) -> None:
+def job_is_restored_once_no_dependency_is_failed_unless_its_key_is_held_or_its_deadline_has_passed(step: Step) -> None:
     if step.call.restores:
         for job in step.left_cancelled & step.before.cancelled_by_dependency():
-            assert step.after.failed_dependencies(job) or step.after.is_key_held_by_another(job), job
+            view = step.after
+            assert view.failed_dependencies(job) or view.is_key_held_by_another(job) or view.is_past_deadline(job), job
+
+
+@promise
+def job_is_not_restored_after_its_deadline(step: Step) -> None:
+    for job in step.restored:
+        assert not step.before.is_past_deadline(job), job
 
 
 @promise
@@ -139,10 +138,12 @@ def key_has_one_holder(step: Step) -> None:
 
 
 @promise
-def why_names_a_failed_dependency(step: Step) -> None:
+def why_names_a_failed_dependency_or_the_deadline(step: Step) -> None:
     view = step.after
     for job, explanation in step.call.explanations.items():
-        if failed := view.failed_dependencies(job):
+        if view.is_past_deadline(job):
+            assert "deadline" in explanation, job
+        elif failed := view.failed_dependencies(job):
             names = failed | {view.batches[batch]["name"] for batch in failed & view.batches.keys()}
             names |= set(filter(view.is_failed, view.inputs(job)))
             assert names.intersection(re.findall(r"\w+", explanation)), job
@@ -162,7 +163,7 @@ def job_keeps_its_at_and_delay_unless_the_user_retried_it(step: Step) -> None:
 
 @promise
 def retrying_a_job_itself_overrides_its_at(step: Step) -> None:
-    for job in step.stopped_waiting & step.after.overrides.keys():
+    for job in step.stopped_waiting & {*step.after.overrides, *filter(step.is_retried_for_certain, step.call.retried)}:
         if job in step.call.retried or "delay" not in step.after.specs[job]:
             assert step.after.state(job) == "ready", job
 
@@ -175,7 +176,7 @@ def job_is_scheduled_until_it_is_due(step: Step) -> None:
 
 
 @promise
-def retry_or_restoration_drops_only_a_deadline_that_has_passed(step: Step) -> None:
+def retry_drops_only_a_deadline_that_has_passed(step: Step) -> None:
     for job in step.revived:
         expected_ms = None if step.before.is_past_deadline(job) else step.before.jobs[job].get("deadline_ms")
         assert step.after.jobs[job].get("deadline_ms") == expected_ms, job
@@ -239,7 +240,8 @@ def count_situations(step: Step) -> dict[str, int]:
         "restored by a younger member of a batch": [job for job in restored if max(after.inputs(job)) > job],
         "restored before its at": [job for job in restored if 1000 * after.specs[job].get("at", 0) > after.now_ms],
         "restored with a delay": [job for job in restored if "delay" in after.specs[job]],
-        "restored after its deadline": [job for job in restored if before.is_past_deadline(job)],
+        "left for its deadline": [job for job in repaired if after.is_past_deadline(job)],
+        "left by a filter": [job for job in call.retried if job not in step.revived and after.failed_dependencies(job)],
         "left by a retry alone": [] if call.restores else step.left_cancelled,
         "left for another failure": left - repaired,
         "left for a deleted failure": [job for job in left if after.failed_dependencies(job) & after.deleted],

@@ -310,7 +310,7 @@ def _note_cancellations(step: Step) -> None:
 def _note_overrides(step: Step) -> None:
     step.after.ever_retried = step.before.ever_retried | (step.revived - step.restored)
     for job in step.after.jobs_in(*UNFINISHED):
-        if job in step.call.retried:
+        if job in step.call.retried and not step.call.by_filter:
             step.after.overrides[job] = step.before.failed_dependencies(job) & _may_stay_overridden(step, job)
         elif job in step.before.overrides:
             step.after.overrides[job] = step.before.overrides[job] & _may_stay_overridden(step, job)

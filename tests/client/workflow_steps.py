@@ -24,7 +24,7 @@ class View:
     deleted: set[str] = field(default_factory=set)
     cancelled_by_user: set[str] = field(default_factory=set)
     ever_retried: set[str] = field(default_factory=set)
-    # For each job that the user retried itself, the dependencies that have been failed ever since.
+    # For each job that the user retried by its ID, the dependencies that have been failed ever since.
     overrides: dict[str, set[str]] = field(default_factory=dict)
 
     def state(self, job: str) -> str | None:
@@ -97,6 +97,10 @@ class Step:
     def moved(self, sources: tuple[str | None, ...], targets: tuple[str, ...]) -> set[str]:
         """Return the jobs that went from a source state to a target state. A new job comes from None."""
         return {job for job in self.after.jobs_in(*targets) if self.before.state(job) in sources}
+
+    def is_retried_for_certain(self, job: str) -> bool:
+        """Return False for a selected job that may have been restored before its turn."""
+        return job not in self.before.cancelled_by_dependency()
 
     @property
     def revived(self) -> set[str]:

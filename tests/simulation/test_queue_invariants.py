@@ -113,6 +113,24 @@ def cancel_dependency(queue: CheckedQueue) -> None:
     queue.tick()
 
 
+def retry_dependent_by_filter(queue: CheckedQueue) -> None:
+    first = queue.submit()
+    queue.submit("second", after=[first])
+    queue.cancel(first)
+    queue.execute("Retry", commands.check_retry_jobs_command({"task": "second"}))
+    queue.run_due_timers()
+
+
+def retry_dependency_after_deadline(queue: CheckedQueue) -> None:
+    first = queue.submit()
+    queue.submit(after=[first], start_within_ms=100)
+    queue.cancel(first)
+    queue.tick()
+    queue.tick(200)
+    queue.retry(first)
+    queue.tick()
+
+
 def purge_needed_dependency(queue: CheckedQueue) -> None:
     first, second = queue.submit(), queue.submit()
     queue.submit(after=[first, second])
@@ -203,6 +221,8 @@ SCRIPTS = [
     Script(take_after_deadline, "deadline-looked-at-by-submitters-alone", ("deadline_cancelled",)),
     Script(complete_one_of_two_dependencies, "first-end-is-enough"),
     Script(cancel_dependency, "any-end-will-do", ("cascades_cancelled",)),
+    Script(retry_dependent_by_filter, "filter-skips-a-step"),
+    Script(retry_dependency_after_deadline, "restored-too-late"),
     Script(purge_needed_dependency, "removes-what-others-need", ("purges_refused_for_dependents",)),
     Script(tick_within_retention, "pruned-at-once"),
     Script(restart_while_paused, "settings-kept-in-memory", ("held_by_a_pause",)),

@@ -178,6 +178,20 @@ def test_bulk_action_finds_a_batch_by_its_id_as_the_list_does(
     assert queue.get(job)["state"] == "cancelled"
 
 
+def test_bulk_retry_names_the_job_that_it_leaves_for_a_dead_dependency(
+    queue: JobQueue, clock: ManualClock, visitor: Visitor
+) -> None:
+    copy = add_dead_job(queue, "copy")
+    step = queue.submit("delete", after=[copy])
+    clock.move(1)
+    visitor.open("/matching/retry?task=delete")
+    visitor.press("Retry 1 job")
+    [operation] = re.findall(r'<dt>Operation</dt><dd class="mono">(\w+)', visitor.html)
+    clock.move(1)
+    assert f"{step} is cancelled, and its dependency {copy} has failed" in visitor.open(f"/bulk/{operation}")
+    assert queue.get(step)["state"] == "cancelled"
+
+
 def test_confirmation_admits_that_a_count_is_a_lower_bound(
     queue: JobQueue, visitor: Visitor, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -18,6 +18,16 @@ def format_bulk_progress(status: BulkDetails) -> str:
     return summary + ("" if status["is_done"] else " so far") + rejected
 
 
+def format_bulk_status(status: BulkDetails) -> str:
+    """Format a bulk operation's progress, and the reasons for the first jobs that it could not change."""
+    lines = [format_bulk_progress(status)]
+    if refusals := status.get("refusals"):
+        lines.append(jobs.format_job_action_results(refusals))
+        if more := status["refused"] - len(refusals):
+            lines.append(f"and {more:,} more; `list` with the same filter shows them")
+    return "\n".join(lines)
+
+
 def format_batch_list(listed: Sequence[BatchDetails]) -> str:
     if not listed:
         return "no batches"

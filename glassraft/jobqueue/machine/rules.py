@@ -67,6 +67,14 @@ class QueueRules:
         """
         return has_failed and not runs_anyway
 
+    def retry_overrides_failure(self, *, is_selected_by_id: bool) -> bool:
+        """Return whether a retry runs a job although one of its dependencies is failed. A filter never does."""
+        return is_selected_by_id
+
+    def may_be_restored(self, *, is_past_deadline: bool) -> bool:
+        """Return whether the retry of a dependency restores a job that it had cancelled."""
+        return not is_past_deadline
+
     def may_be_removed(self, *, is_needed: bool) -> bool:
         """Return whether a finished job may be deleted. It is kept while an unfinished job depends on it."""
         return not is_needed

@@ -393,6 +393,7 @@ WRITE_STATEMENTS: Final[Mapping[str, str]] = {
     "map parts gone": "DELETE FROM map_parts WHERE batch = ?",
     "bulk": "INSERT INTO bulk (id, arguments, op, began_ms, first, at) VALUES (?,?,?,?,?,?)",
     "bulk went on": "UPDATE bulk SET at = ?, looked_at = ?, changed = ?, refused = ?, finished_ms = ? WHERE id = ?",
+    "bulk arguments": "UPDATE bulk SET arguments = ? WHERE id = ?",
     "bulk gone": "DELETE FROM bulk WHERE id = ?",
     "job arguments": "INSERT INTO arguments (checksum, job, args, kwargs) VALUES (?,?,?,?)",
     "job ready": "UPDATE jobs SET state = 'ready', history_n = ? WHERE id = ?",

@@ -72,7 +72,8 @@ def get_bulk_operation_progress(connection: sqlite3.Connection, id: str) -> dict
     if row is None:
         return None
     op, arguments, began_ms, finished_ms, cursor, looked_at, changed, refused = row
-    criteria = parse(arguments)["filter"]
+    stored = parse(arguments)
+    criteria = stored["filter"]
     remaining = 0
     if finished_ms is None:
         until = (
@@ -90,6 +91,8 @@ def get_bulk_operation_progress(connection: sqlite3.Connection, id: str) -> dict
         "refused": refused,
         "began_ms": began_ms,
     }
+    if "refusals" in stored:
+        response["refusals"] = stored["refusals"]
     return response if finished_ms is None else response | {"finished_ms": finished_ms}
 
 

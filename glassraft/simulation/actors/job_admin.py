@@ -16,6 +16,7 @@ from glassraft.simulation.actors.random_job_options import BULK_OPERATION_TAG, Q
 from glassraft.simulation.actors.retrying_client_call import CallOutcome, ClientCall
 
 if TYPE_CHECKING:
+    from glassraft.simulation.queue_model.job import Job
     from glassraft.simulation.random_world import RandomWorld
 
 MEAN_CALL_INTERVAL_S: Final = 0.35
@@ -138,8 +139,19 @@ class JobAdmin:
                 else ELIGIBLE_JOB_STATES_BY_OPERATION[op]
             )
             candidates = [job for job in candidates if job.state in eligible_states]
+        if op == "Retry":
+            candidates = self._list_causes_of_cancellations() or candidates
         count = min(len(candidates), self._random.choice((1, 1, 1, 2, 3)))
         return [job.id_text for job in self._random.sample(candidates, count)]
+
+    def _list_causes_of_cancellations(self) -> "list[Job]":
+        """Return the failed jobs that have cancelled a recent job with a deadline. Chance rarely picks them."""
+        jobs = self._world.queue_checks.jobs
+        recent = list(jobs.values())[-RECENT_JOBS_TO_CHOOSE_FROM:]
+        numbers = {number for job in recent if job.is_restorable and job.deadline_ms for number in job.dependencies}
+        return [
+            jobs[each] for each in sorted(numbers & jobs.keys()) if jobs[each].state in (states.DEAD, states.CANCELLED)
+        ]
 
     def _send_command_for_chosen_jobs(self, op: str, jobs: list[str]) -> None:
         argument: Any = None
@@ -162,6 +174,8 @@ class JobAdmin:
         if not ops:
             return self._schedule_next_call()
         op = random.choice(ops)
+        if any(job.tags and job.is_restorable and not job.is_removed for job in self._world.queue_checks.jobs.values()):
+            op = random.choice((op, "Retry"))  # The filter selects that job, but perhaps not its failed dependency.
         job_filter: dict[str, Any] = {"tag": BULK_OPERATION_TAG}
         if random.random() < 0.2:
             job_filter["queue"] = random.choice(QUEUE_NAMES)

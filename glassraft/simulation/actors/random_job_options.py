@@ -16,6 +16,7 @@ UNIQUENESS_KEYS: Final = ("k1", "k2")
 DUPLICATE_KEY_POLICIES: Final = ("return", "replace", "refuse", "refuse")
 
 DEBOUNCE_MAX_WAIT_MS: Final = 500
+DEPENDENT_DEADLINE_MS: Final = 1_500
 
 JOB_RETENTION_MS: Final = 600_000
 """Milliseconds for which a finished job is kept: the allowed minimum. Only a long outage of all nodes outlasts it."""
@@ -77,3 +78,5 @@ def add_random_dependencies(random: Random, jobs: Sequence[dict[str, Any]], earl
     for job in jobs:
         if "after" in job and random.random() < 0.4:
             job["on_dependency"] = "run"
+        elif "after" in job and "tags" in job:  # A retry by filter may select this job, or come after its deadline.
+            job.setdefault("start_within_ms", DEPENDENT_DEADLINE_MS)

@@ -260,6 +260,26 @@ class RunsJobDespiteFailedDependency(QueueRules):
 
 
 @register_mutant(
+    GUARANTEES_DOC_PAGE, "A job waits for its dependencies", MIXED_WORKLOAD_RUN_SETTINGS, name="filter-skips-a-step"
+)
+class FilterOverridesFailedDependency(QueueRules):
+    """Mutant whose retry by filter starts a job even though one of its dependencies is dead or cancelled."""
+
+    def retry_overrides_failure(self, *, is_selected_by_id: bool) -> bool:
+        return True
+
+
+@register_mutant(
+    GUARANTEES_DOC_PAGE, "No job is restored after its deadline", MIXED_WORKLOAD_RUN_SETTINGS, name="restored-too-late"
+)
+class RestoresJobAfterItsDeadline(QueueRules):
+    """Mutant that restores a cancelled dependent whose deadline has passed, and drops that deadline."""
+
+    def may_be_restored(self, *, is_past_deadline: bool) -> bool:
+        return True
+
+
+@register_mutant(
     GUARANTEES_DOC_PAGE, "Dependencies are retained", MIXED_WORKLOAD_RUN_SETTINGS, name="removes-what-others-need"
 )
 class PurgesJobsWithPendingDependents(QueueRules):

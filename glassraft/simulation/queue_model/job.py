@@ -51,6 +51,8 @@ class Job:
     """Whether the job's last manual retry also restores the dependent jobs that its failure had cancelled."""
     is_restorable: bool = False
     """Whether a dependency has cancelled the job, and no user has cancelled or retried it since."""
+    is_held: bool = False
+    """Whether the job keeps waiting until the bulk operation that has retried it has retried all other jobs."""
     is_superseded: bool = False
     """Whether a debounced job has taken over the job's key, so that the job gets no further attempts."""
     deadline_handled: bool = False

@@ -282,6 +282,8 @@ def test_dependents_of_retried_job_are_restored_in_steps(queue: QueueDriver, can
 
 
 def test_bulk_retry_restores_links_in_steps(queue: QueueDriver, cancelled_jobs: list[str]) -> None:
+    queue.execute_items("Retry", commands.check_retry_jobs_command(cancelled_jobs[:1], dependents=False))
+    queue.run_due_timers()
     queue.execute("Retry", commands.check_retry_jobs_command({"tag": "x"}))
     for waiting in (2, 4, 6):
         queue.tick()

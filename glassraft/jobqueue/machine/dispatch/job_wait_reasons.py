@@ -217,14 +217,17 @@ def _explain_finished_job(
     finished = Condition("it has finished", True, f"{job.state}, {ago}")
     conclusion = f"No: it {ended} {ago}{detail}.{by}"
     if context.store.is_version_at_least(STATE_MACHINE_V9) and restoration.is_restorable(context.store, job):
-        conclusion = f"No: a dependency cancelled it {ago}. {_describe_how_to_restore(context.store, job)}"
+        now_ms = max(context.view.now_ms, context.store.now_ms)
+        conclusion = f"No: a dependency cancelled it {ago}. {_describe_how_to_restore(context.store, job, now_ms)}"
     elif job.state == CANCELLED and job.cancel_requested_ms is not None and job.waits_for:
         conclusion += " It was also cancelled on request, so it will not be restored."
     return Answer(f"Is job {id_string} waiting?", (submitted, finished), conclusion)
 
 
-def _describe_how_to_restore(store: Store, job: Job) -> str:
+def _describe_how_to_restore(store: Store, job: Job, now_ms: int) -> str:
     """Return what keeps a job cancelled after a dependency has cancelled it, and the remedy."""
+    if restoration.is_too_late_to_restore(store, job, now_ms):
+        return "Its deadline has passed, so it will not be restored. Retry this job itself to run it anyway."
     failed_ids = restoration.list_failed_dependencies(store, job)
     if not failed_ids:
         if holder := find_unique_key_conflict(store, job):
@@ -243,7 +246,10 @@ def _describe_how_to_restore(store: Store, job: Job) -> str:
         failures = format_count(batch.unsuccessful_count, "dead or cancelled job")
         return f"Batch {batch.name!r} has {failures}{others}. {remedy} If one was deleted, retry this job itself."
     problem = f"Job {ids.format_job_id(first_id)} is {jobs[first_id].state}"
-    if restoration.is_restorable(store, jobs[first_id]):
+    if jobs[first_id].state == CANCELLED and restoration.is_too_late_to_restore(store, jobs[first_id], now_ms):
+        problem += " and past its deadline"
+        remedy = "Retry the jobs that failed first, and then that job itself."
+    elif restoration.is_restorable(store, jobs[first_id]):
         problem += " because of its own dependency"
     elif not other_ids:
         remedy = "Retry that job to restore this one."

@@ -10,8 +10,8 @@ from glassraft.jobqueue.machine.schema import TIMER_KIND_UPDATE_DEPENDENTS
 from glassraft.jobqueue.machine.state_machine_versions import STATE_MACHINE_V11
 from glassraft.jobqueue.machine.store import Store
 
-_NEVER_MS: Final = 2**62
-_KEY_PREFIX: Final = (_NEVER_MS, TIMER_KIND_UPDATE_DEPENDENTS)
+NEVER_MS: Final = 2**62
+_KEY_PREFIX: Final = (NEVER_MS, TIMER_KIND_UPDATE_DEPENDENTS)
 OLDEST_PENDING_SQL: Final = "SELECT id FROM due WHERE at_ms = ? AND kind = ? ORDER BY id LIMIT 1"
 
 

@@ -32,12 +32,11 @@ def cancel_job(scenario: "Scenario", args: list[str]) -> None:
     )
 
 
-@scenario_command("retry n1 a", help="ask node n1 to retry job a, which has finished")
+@scenario_command("retry n1 a", help="ask node n1 to retry job a, which has finished, or all jobs with task=a")
 def retry_job(scenario: "Scenario", args: list[str]) -> None:
     check_arg_count(args, 2, 2)
-    send_command_without_session(
-        scenario, args[0], "Retry", commands.check_retry_jobs_command([find_job_id(scenario, args[1])])
-    )
+    jobs = parse_options(args[1:]) if args[1].startswith("task=") else [find_job_id(scenario, args[1])]
+    send_command_without_session(scenario, args[0], "Retry", commands.check_retry_jobs_command(jobs))
 
 
 @scenario_command("purge n1 a", help="ask node n1 to delete job a, which has finished")
