@@ -1,4 +1,4 @@
-"""A duration that is given just after the clocks have jumped ahead, as after a laptop's sleep, lasts its full length."""
+"""A duration given just after the clocks have jumped ahead, as after a laptop's sleep, lasts its full length."""
 
 import pytest
 
