@@ -42,6 +42,7 @@ START_SEEDS = {
     "removes-what-others-need": 26,
     "expiry-uses-no-attempt": 21,
     "declared-attempts-ignored": 35,
+    "scripts-repeat-closed-maps": 5,
     "first-end-is-enough": 13,
     "refusals-are-not-kept": 9,
     "released-after-cancel-is-ready": 5,

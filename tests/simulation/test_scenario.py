@@ -129,6 +129,8 @@ def test_all_cluster_options_are_documented() -> None:
         ("cluster 3 leases=on", "lease_reads needs check_quorum"),
         ("cluster none", "the cluster size must be a positive integer"),
         ("submit c1 n1 a speed=2", "unknown job option 'speed'; choose from attempts, after"),
+        ("map n1 m", "usage: map n1 m a b"),
+        ("map n1 m a open=on", "unknown option 'open'; choose from close"),
         ("again c2 n1", "c2 has no submission to resend"),
         ("complete w1 n1", "w1 has not claimed a job"),
         ("take w1 n1 for=2", "unknown option 'for'; choose from lease, jobs"),
@@ -490,6 +492,16 @@ def test_scheduled_job_is_submitted_when_due() -> None:
     assert last_output("cluster 1 leader=n1", "plan n1 a every=2", "wait 2", "heartbeat n1", "jobs") == [
         "n1 holds a ready"
     ]
+
+
+def test_repeated_map_adds_no_jobs() -> None:
+    lines = last_output("cluster 3 leader=n1", "map n1 m a b close=off", "map n1 m a b", "jobs n1")
+    assert lines == ["n1 holds a ready, b ready"]
+
+
+def test_map_stops_at_unanswered_request() -> None:
+    lines = last_output("cluster 3 leader=n1", "cut n1", "map n1 m a", "heal", "run 0.5", "jobs n1")
+    assert lines == ["n1 holds no job"]
 
 
 def test_late_request_abandoned_by_client_has_no_effect() -> None:

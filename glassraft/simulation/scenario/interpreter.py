@@ -26,6 +26,7 @@ from glassraft.simulation.scenario.commands import (
     inspection,
     job_and_queue_admin,
     messages,
+    named_maps,
     nodes,
 )
 from glassraft.simulation.scenario.commands.clients import ScriptedClient
@@ -44,6 +45,7 @@ COMMAND_MODULES: Final = (
     disks,
     messages,
     clients,
+    named_maps,
     job_and_queue_admin,
     inspection,
     initial_state,

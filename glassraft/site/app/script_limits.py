@@ -25,7 +25,7 @@ ALLOWED_COMMANDS: Final = frozenset(
         "crash", "unplug", "restart", "machine", "pause", "resume",
         "stall", "unstall", "empty", "damage", "scrub", "repair", "copy", "restore",
         "cut", "heal", "hold", "release", "drop", "duplicate", "aside", "flow", "reorder",
-        "propose", "submit", "post", "late", "again", "read", "take", "extend", "complete", "fail", "return",
+        "propose", "submit", "post", "late", "again", "map", "read", "take", "extend", "complete", "fail", "return",
         "add", "remove", "transfer", "cancel", "retry", "purge", "limit", "plan",
         "quiet", "show", "logs", "jobs", "refusals",
     }
@@ -70,7 +70,8 @@ def check_steps(steps: Iterable[str]) -> None:
     for name, limit in (("run", MAX_RUN_S), ("play", MAX_RUN_S), ("wait", MAX_WAIT_S)):
         seconds = sum(_size(word) for words in commands if words[0] == name for word in words[1:])
         _require_at_most(seconds, limit, f"seconds in `{name}` commands")
-    job_count = sum(max(1, len(words) - 2) for words in commands if words[0] in ("propose", "submit", "post", "holds"))
+    submissions = [words for words in commands if words[0] in ("propose", "submit", "post", "map", "holds")]
+    job_count = sum(max(1, len(words) - 2) for words in submissions)
     _require_at_most(job_count, MAX_JOBS, "jobs")
     declared = " ".join(word for words in commands if words[0] == "given" for word in words)
     _require_at_most(sum(map(_size, re.findall(r"\*(\d+)", declared))), MAX_INITIAL_NUMBER, "initial log entries")

@@ -86,10 +86,12 @@ class TranscriptResponseWriter:
         self._number = scenario.request_counts[node.id, label]
         self._actor = actor
         self._committed_before = scenario.world.checks.commit_index
+        self.result: RequestResult | None = None
 
     def deliver_result(self, result: RequestResult) -> None:
         """Write the response to the transcript. The node calls this once, from its Raft loop."""
         self._scenario.world.report_client_response(self._node, self._label, result, self._committed_before)
+        self.result = result
         claims = []
         if self._actor is not None and isinstance(result, CommandApplied) and result.outcome.response:
             claims = result.outcome.response["jobs"]
