@@ -37,6 +37,8 @@ def propose_slept_time(replica: Replica, now: float) -> int:
     timestamp_ms = replica.cluster_clock.next_timestamp(now, replica.wall_ms_at(now))
     jump_ms = replica.cluster_clock.last_jump_ms
     slept_ms = replica.idle_periods.stalled_ms + (jump_ms if jump_ms > HOST_SUSPEND_MIN_TIME_JUMP_MS else 0)
+    # Leases stop while workers' reports may be rejected (clock_jumps.py). A Tick excludes only time that has passed.
+    slept_ms += int(replica.cluster_clock.unconfirmed_jump_ms)
     if slept_ms and replica.server.accepts_proposals:
         replica.idle_periods.stalled_ms = 0
         tick = commands.encode_command("Tick", commands.encode_time_tick_command(slept_ms), timestamp_ms)

@@ -1,4 +1,4 @@
-"""A duration given just after the clocks have jumped ahead, as after a laptop's sleep, lasts its full length."""
+"""A duration that begins just after a jump of the clocks, as after a laptop's sleep, lasts its full length."""
 
 import pytest
 
@@ -114,3 +114,15 @@ def test_command_from_before_a_very_large_jump_can_be_repeated():
     response = send(leader, *command).outcome.response
     jump(leader, 30 * DAY_MS)
     assert send(leader, *command).outcome.response == response
+
+
+def test_job_keeps_its_lease_while_its_snooze_is_rejected():
+    leader = lead()
+    job = submit(leader)
+    leader.run_once(leader.make_take(wait_s=0)[0])
+    snooze = "Release", commands.check_release_jobs_command([[job, get(leader, job)["token"], HOUR_MS]])
+    jump(leader, 30 * DAY_MS)
+    assert send(leader, *snooze).reason == "clock_jumped"
+    run_for(leader, CLOCK_JUMP_CONFIRM_DELAY_S + 1)
+    assert send(leader, *snooze).outcome.response["jobs"][0]["ok"]
+    assert get(leader, job)["at_ms"] - leader.clock.wall_ms() == pytest.approx(HOUR_MS, abs=2)
