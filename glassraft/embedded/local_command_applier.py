@@ -243,11 +243,11 @@ class EmbeddedQueueEngine:
                     "command", commands.encode_command("FireSchedule", arguments, self._next_command_timestamp_ms())
                 )
             now_ms = self._next_command_timestamp_ms()
-            is_due = machine.needs_command_to_advance_time(now_ms)
+            must_trim = machine.must_trim_for_space(self._size_check.space.used)
+            is_due = must_trim or machine.needs_command_to_advance_time(now_ms)
             if is_due:
-                self._apply_and_persist_command(
-                    "command", commands.encode_command("Tick", commands.encode_time_tick_command(), now_ms)
-                )
+                tick = commands.encode_time_tick_command(nearly_full=must_trim)
+                self._apply_and_persist_command("command", commands.encode_command("Tick", tick, now_ms))
             if not woken and not firings and not is_due:
                 return
 

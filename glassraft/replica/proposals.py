@@ -79,11 +79,19 @@ def propose_due_commands(replica: Replica, now: float) -> bool:
     woken = propose_waiting_job_claims(replica, now)
     fired = _propose_due_schedule_runs(replica, now)
     tick_ms = replica.next_time_advance_due_ms()
-    if tick_ms is not None and tick_ms <= replica.cluster_clock.read_ms(now, replica.wall_ms_at(now)):
-        propose(replica, CommandRequest("Tick", commands.encode_time_tick_command(), NULL_REQUEST_FUTURE), now)
+    must_trim = _must_trim_for_space(replica)
+    if must_trim or (tick_ms is not None and tick_ms <= replica.cluster_clock.read_ms(now, replica.wall_ms_at(now))):
+        tick = commands.encode_time_tick_command(nearly_full=must_trim)
+        propose(replica, CommandRequest("Tick", tick, NULL_REQUEST_FUTURE), now)
         replica.last_tick_index = replica.server.log.last_index
         return True
     return woken or fired or _propose_version_upgrade(replica, now)
+
+
+def _must_trim_for_space(replica: Replica) -> bool:
+    machine = replica.queue.machine
+    is_tick_pending = replica.last_tick_index > machine.applied_index
+    return not is_tick_pending and machine.must_trim_for_space(replica.disk_monitor.space.used)
 
 
 def _propose_version_upgrade(replica: Replica, now: float) -> bool:

@@ -147,6 +147,15 @@ def tick_within_retention(queue: CheckedQueue) -> None:
         queue.tick(100)
 
 
+def exceed_limit_on_whole_dead_jobs(queue: CheckedQueue) -> None:
+    with patch_production_limits.apply_overrides(MUTANTS["oldest-dead-jobs-deleted"].conditions.constant_overrides):
+        for _ in range(2):
+            queue.submit()
+            queue.fail(*queue.take_one(), retry=False)
+        for _ in range(2):
+            queue.tick()
+
+
 def restart_while_paused(queue: CheckedQueue) -> None:
     queue.set_queue(paused=True)
     queue.submit()
@@ -225,6 +234,7 @@ SCRIPTS = [
     Script(retry_dependency_after_deadline, "restored-too-late"),
     Script(purge_needed_dependency, "removes-what-others-need", ("purges_refused_for_dependents",)),
     Script(tick_within_retention, "pruned-at-once"),
+    Script(exceed_limit_on_whole_dead_jobs, "oldest-dead-jobs-deleted"),
     Script(restart_while_paused, "settings-kept-in-memory", ("held_by_a_pause",)),
     Script(exceed_max_running, "limit-of-each-take", ("held_by_max_running",)),
     Script(exceed_rate_limit, "rate-of-takes"),

@@ -94,7 +94,9 @@ SETTING_DESCRIPTIONS: Final[Mapping[str, str]] = {
     "unknown_task_for_ms": "time until a job is dead if no worker knows its task",
     "cancel_grace_ms": "time that a running job gets to stop after it is cancelled",
     **{f"retention_{state}_ms": f"default retention period of {state} jobs" for state in FINISHED_STATES},
-    **{f"kept_{state}": f"maximum number of {state} jobs retained per queue" for state in FINISHED_STATES},
+    "kept_succeeded": "maximum number of succeeded jobs retained per queue",
+    "kept_dead": "maximum number of dead jobs retained per queue; unless set, older ones only lose their history",
+    "kept_cancelled": "the same for cancelled jobs; unless set, those that a dependency cancelled are kept",
     "paused": "if 1, no jobs start and schedules skip their runs",
 }
 

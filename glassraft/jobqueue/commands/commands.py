@@ -373,9 +373,12 @@ def check_drop_queue_command(queue: Any) -> str:
     return canonical({"queue": check_name(queue, "queue")})
 
 
-def encode_time_tick_command(slept_ms: int = 0) -> str:
-    """Encode a command that only advances time. Job leases do not age by `slept_ms`, a suspension or a stall."""
-    return f'{{"slept_ms":{slept_ms}}}' if slept_ms else "{}"
+def encode_time_tick_command(slept_ms: int = 0, *, nearly_full: bool = False) -> str:
+    """Encode a command that only advances time. Job leases do not age by `slept_ms`, a suspension or a stall.
+
+    With `nearly_full`, which needs state machine version 12, more dead jobs are trimmed (machine/retention/sparing.py).
+    """
+    return canonical({name: value for name, value in (("slept_ms", slept_ms), ("nearly_full", nearly_full)) if value})
 
 
 _check_fencing_token = int_validator("token", 1, MAX_FENCING_TOKEN)

@@ -18,6 +18,9 @@ def apply_cluster_settings(store: Store, arguments: dict[str, Any]) -> dict[str,
     store.cluster = replace(store.cluster, **new_values)
     store.write_rows("cluster default", [(name,) for name, value in changes.items() if value is None])
     store.write_rows("cluster setting", [(name, value) for name, value in changes.items() if value is not None])
+    store.chosen_settings -= changes.keys()
+    store.chosen_settings |= {name for name, value in changes.items() if value is not None}
+    store.oldest_finished_ms.clear()  # A chosen limit also applies to spared jobs, which are older.
     settings = asdict(store.cluster)
     # Responses are stored and enter the digest, so they must match those of nodes that run an older version.
     if not store.is_version_at_least(STATE_MACHINE_V3):

@@ -32,7 +32,9 @@ TIMER_KIND_UNIQUE_KEY_EXPIRY: Final = 4
 START_RECORDED: Final = 1
 PREFETCHED: Final = 2
 SUSPECT: Final = 4
-"""These three are the bits of `jobs.started`. The first two describe the latest claim, and the third outlasts it."""
+"""These three are bits of `jobs.started`. The first two describe the latest claim, and the third outlasts it."""
+SPARED: Final = 8
+"""The bit of `jobs.started` that marks a finished job as exempt from its queue's limit (retention/sparing.py)."""
 
 CREATE_TABLES_SQL: Final = """
 CREATE TABLE applied (
@@ -74,7 +76,7 @@ CREATE TABLE jobs (
     taken_ms INTEGER,
     lease_until_ms INTEGER,                     -- lease time
     lease_cap_ms INTEGER,                       -- lease time: the latest possible lease expiry
-    started INTEGER NOT NULL DEFAULT 0,         -- bits: START_RECORDED, PREFETCHED, SUSPECT
+    started INTEGER NOT NULL DEFAULT 0,         -- bits: START_RECORDED, PREFETCHED, SUSPECT, SPARED
     fraction INTEGER,                           -- progress, in thousandths
     note TEXT,
     cancel_requested_ms INTEGER,
@@ -324,6 +326,15 @@ ALTER TABLE keys ADD COLUMN holder_partition TEXT;
 ALTER TABLE keys ADD COLUMN holder_batch INTEGER;
 ALTER TABLE keys ADD COLUMN holder_after TEXT;
 
+CREATE TABLE spared (                   -- see retention/sparing.py
+    queue TEXT NOT NULL,
+    state TEXT NOT NULL,
+    jobs INTEGER NOT NULL,
+    finished_ms INTEGER NOT NULL,       -- of the job that was spared last
+    id INTEGER NOT NULL,
+    PRIMARY KEY (queue, state)
+) WITHOUT ROWID;
+
 CREATE TABLE maps (                     -- see workflows/named_maps.py
     batch INTEGER PRIMARY KEY,
     owner INTEGER,                      -- the job that submits the map, or NULL
@@ -440,6 +451,9 @@ WRITE_STATEMENTS: Final[Mapping[str, str]] = {
     "job waits no more": "UPDATE jobs SET state = ?, at_ms = ?, waits_for = 0, history_n = ? WHERE id = ?",
     "job leaves its run": f"UPDATE jobs SET prune_ms = {SELECT_LATER_JOBS_PRUNE_TIME_SQL} WHERE id = ? AND "
     f"{USES_LATER_JOBS_PRUNE_TIME_SQL}",
+    "job unmarked": "UPDATE jobs SET started = started & ~? WHERE id = ?",
+    "spared": "REPLACE INTO spared (queue, state, jobs, finished_ms, id) VALUES (?,?,?,?,?)",
+    "spared gone": "DELETE FROM spared WHERE queue = ? AND state = ?",
     "job kept": "UPDATE jobs SET prune_ms = NULL WHERE id = ?",
     "job may be pruned": "UPDATE jobs SET prune_ms = ? WHERE id = ?",
     "dependency": "INSERT INTO dependencies (after, job, status) VALUES (?,?,?)",

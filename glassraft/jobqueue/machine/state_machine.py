@@ -33,7 +33,7 @@ from glassraft.jobqueue.machine.jobs import admin_commands, attempts, bulk_opera
 from glassraft.jobqueue.machine.jobs.counts import MINUTE_MS
 from glassraft.jobqueue.machine.jobs.task_counts import COUNTING_INTERVAL_MS
 from glassraft.jobqueue.machine.jobs.task_metrics import TaskMetrics
-from glassraft.jobqueue.machine.retention import pruning
+from glassraft.jobqueue.machine.retention import pruning, sparing
 from glassraft.jobqueue.machine.schedules import Schedule
 from glassraft.jobqueue.machine.state_machine_versions import (
     LATEST_STATE_MACHINE_VERSION,
@@ -88,7 +88,7 @@ class EntryApplyResult:
     """(Position in `transitions`, number of the current or next attempt), for the jobs that had failed before."""
 
 
-def _count_job_ids_needed(op: str, arguments: Mapping[str, Any]) -> int:
+def count_job_ids_needed(op: str, arguments: Mapping[str, Any]) -> int:
     """Return the number of job IDs to reserve for a command.
 
     This is the most jobs that the command can create, including the handlers for jobs that become dead.
@@ -385,6 +385,10 @@ class StateMachine:
         times = (self.next_timer_due_ms(), counting_ms, pruning.next_idle_pruning_time_ms(self._store))
         return min((ms for ms in times if ms is not None), default=None)
 
+    def must_trim_for_space(self, used_bytes: int) -> bool:
+        """Return whether a database of this size is nearly full, and has dead jobs that a Tick could trim."""
+        return sparing.must_trim_for_space(self._store, used_bytes)
+
     def needs_command_to_advance_time(self, now_ms: int) -> bool:
         next_ms = self.next_time_advance_due_ms()
         return next_ms is not None and next_ms <= now_ms
@@ -404,14 +408,15 @@ class StateMachine:
     def _apply_parsed_command(self, command: dict[str, Any], command_json: str) -> dict[str, Any] | Rejection:
         store = self._store
         op, session = command["op"], command["s"]
-        if op == "Tick" and command["a"]:
+        if op == "Tick" and "slept_ms" in command["a"]:
             store.extend_job_leases_by_downtime(min(command["a"]["slept_ms"], max(0, command["t"] - store.now_ms)))
         store.now_ms = max(store.now_ms, command["t"])
         store.counts.minute = store.now_ms // MINUTE_MS
-        ids_needed = _count_job_ids_needed(op, command["a"])
+        ids_needed = count_job_ids_needed(op, command["a"])
         timers.process_timers(store, ids_needed)
         sessions.expire_sessions(store)
         pruning.prune(store, ids_needed if op == "Submit" else 0, is_tick=op == "Tick")
+        sparing.trim_dead_jobs(store, ids_needed, is_nearly_full=op == "Tick" and "nearly_full" in command["a"])
         if not session:
             return self._run_handler(op, command["a"])
         if "sorted_checksum" in command["a"] and store.is_version_at_least(STATE_MACHINE_V4):

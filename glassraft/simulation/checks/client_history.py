@@ -22,6 +22,8 @@ NO_EFFECT_REJECTION_CODES = frozenset({"no_quorum", "full", "not_yet"})
 
 JOB_HISTORY_LIMIT_DOTTED_NAME: Final = "jobqueue.machine.jobs.history.MAX_JOB_HISTORY"
 """Name of the limit on a job's history. If a run lowers that limit, a resent request may be wrongly rejected."""
+WHOLE_DEAD_JOBS_LIMIT_DOTTED_NAME: Final = "jobqueue.machine.retention.sparing.MAX_WHOLE_DEAD_JOBS"
+"""Name of the limit beyond which dead jobs lose their histories, with the same effect."""
 
 
 class ClientHistory:
@@ -160,7 +162,8 @@ class ClientHistory:
     def _mark_outcome_unknown_if_job_gone(self, response: "CallOutcome") -> "CallOutcome":
         """Treat a resent request's outcome as unknown if the job or its record of the first request may be gone."""
         reason = None if response.value is None else response.value["jobs"][0].get("why")
-        is_history_short = JOB_HISTORY_LIMIT_DOTTED_NAME in self._world.settings.bounds
+        bounds = self._world.settings.bounds
+        is_history_short = JOB_HISTORY_LIMIT_DOTTED_NAME in bounds or WHOLE_DEAD_JOBS_LIMIT_DOTTED_NAME in bounds
         if response.was_retried and (reason == "not_found" or (reason == "stale_token" and is_history_short)):
             return replace(response, in_doubt=True)
         return response

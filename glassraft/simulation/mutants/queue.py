@@ -15,6 +15,7 @@ from glassraft.jobqueue.machine.dispatch.queue_partition_cache import QueueParti
 from glassraft.jobqueue.machine.dispatch.queue_partitions import QueuePartition
 from glassraft.jobqueue.machine.jobs.counts import JobCounts
 from glassraft.jobqueue.machine.rules import QueueRules
+from glassraft.jobqueue.machine.schema import SPARED
 from glassraft.jobqueue.machine.store import Job, Store
 from glassraft.jobqueue.states import RUNNING
 from glassraft.simulation.faults.kinds import DropRejectionsToClients
@@ -302,6 +303,28 @@ class IgnoresJobRetentionPeriod(Store):
         if name in ("job ended", "job will not run"):
             rows = [(*row[:-3], row[-4], *row[-2:]) for row in rows]  # set prune_ms to finished_ms
         super().write_rows(name, rows)
+
+
+@register_mutant(
+    GUARANTEES_DOC_PAGE,
+    "A dead job is kept however many jobs die",
+    MutantRunSettings(
+        mixed_workload=True,
+        constant_overrides={
+            "jobqueue.machine.retention.sparing.MAX_WHOLE_DEAD_JOBS": 1,
+            "jobqueue.machine.jobs.counts.LARGE_QUEUE_MIN_JOBS": 1,
+        },
+    ),
+    name="oldest-dead-jobs-deleted",
+)
+class DeletesSurplusDeadJobs(Store):
+    """Mutant that deletes the oldest dead jobs beyond a queue's limit, instead of only their tracebacks."""
+
+    def write_rows(self, name: str, rows: SqlRows) -> None:
+        super().write_rows(name, rows)
+        if name == "job marked" and (expired := [(self.now_ms, job) for bit, job in rows if bit == SPARED]):
+            super().write_rows("job may be pruned", expired)
+            self.record_job_deletion_time(self.now_ms)
 
 
 # Queues

@@ -63,6 +63,8 @@ class Job:
     """Cluster time at which the finished job may be deleted, or None while other jobs depend on it."""
     history: list[tuple[str, int, str]] = field(default_factory=list)
     """The job's recent transitions, each as (event, fencing token, new state)."""
+    is_spared: bool = False
+    """Whether the finished job is exempt from its queue's limit on jobs in that state."""
     claimed_ms: int = 0
     result: str | None = None
     """The JSON of the result with which the job has succeeded."""
@@ -143,4 +145,5 @@ class Job:
     def set_state(self, state: str, event: str = "") -> None:
         """Change the job's state and append the transition to its bounded history."""
         self.state = state
+        self.is_spared = False
         self.history = [*self.history, (event, self.token, state)][-history.MAX_JOB_HISTORY :]

@@ -18,7 +18,7 @@ from glassraft.jobqueue.commands.cluster_settings import ClusterSettings
 from glassraft.jobqueue.commands.job_filters import JOB_STATES_BY_BULK_OPERATION
 from glassraft.jobqueue.machine import schedules, timers
 from glassraft.jobqueue.machine.jobs import attempts, bulk_operations, counts, history, releases
-from glassraft.jobqueue.machine.retention import pruning
+from glassraft.jobqueue.machine.retention import pruning, sparing
 from glassraft.jobqueue.machine.workflows import dependencies, job_batches
 from glassraft.jobqueue.states import RUNNING
 from glassraft.simulation.queue_model import timers as model_timers
@@ -133,6 +133,8 @@ REDUCED_LIMITS: list[tuple[Any, str, Any]] = [
     (pruning, "PRUNE_BATCH_SIZE", 2),
     (pruning, "PRUNE_EVERY_N_COMMANDS", 2),
     (counts, "LARGE_QUEUE_MIN_JOBS", 1),
+    (sparing, "MAX_WHOLE_DEAD_JOBS", 1),
+    (sparing, "TRIM_BATCH_SIZE", 1),
     (schedules, "MAX_FIRING_HISTORY", 3),
     (job_batches, "BATCH_RETENTION_MS", 3_000),
     (bulk_operations, "BULK_OPERATION_RETENTION_MS", 2_000),

@@ -91,6 +91,10 @@ class JobCounts:
     def running_job_count(self) -> int:
         return self._by_state[states.RUNNING]
 
+    @property
+    def dead_job_count(self) -> int:
+        return self._by_state[states.DEAD]
+
     def count_jobs(self, queue: str, state: str) -> int:
         return self._counts.get((queue, state), 0)
 

@@ -12,7 +12,8 @@ Likewise, jobs that succeed together share their entries in two indexes, and onl
 from collections.abc import Iterable, Mapping
 from typing import Any, Final
 
-from glassraft.jobqueue.states import READY, RUNNING, STATE_OF_NONEXISTENT_JOB, SUCCEEDED
+from glassraft.jobqueue.machine.schema import SPARED
+from glassraft.jobqueue.states import DEAD, READY, RUNNING, STATE_OF_NONEXISTENT_JOB, SUCCEEDED
 
 MAX_JOB_HISTORY: Final = 50
 
@@ -24,10 +25,12 @@ def reconstruct_history(job: Mapping[str, Any], rows: Iterable[dict[str, Any]]) 
     """Return a job's retained history, given its row in the `jobs` table and its `rows` in the `history` table."""
     written = {row["n"]: row for row in rows}
     last = job["history_n"]
-    return [
-        written.get(n) or _history_event_from_job_row(job, n)
-        for n in range(max(1, last - MAX_JOB_HISTORY + 1), last + 1)
-    ]
+    first = max(1, last - MAX_JOB_HISTORY + 1)
+    if min(written, default=0) > 2:  # Event 2 is written before any later one, so the earlier events were deleted.
+        first = max(first, min(written))
+    if job["state"] == DEAD and job["started"] & SPARED:  # A trimmed job stores its error only once.
+        written[last]["error"] = job["error"]
+    return [written.get(n) or _history_event_from_job_row(job, n) for n in range(first, last + 1)]
 
 
 def _history_event_from_job_row(job: Mapping[str, Any], n: int) -> dict[str, Any]:

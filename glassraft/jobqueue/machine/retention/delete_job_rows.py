@@ -1,11 +1,13 @@
 """Deletion of finished jobs with all their data, except data that must outlive them, such as deduplication keys."""
 
 import json
+from collections import Counter
 from collections.abc import Sequence
 from typing import Final, NamedTuple, Self
 
 from glassraft.jobqueue.machine.jobs import unique_keys
-from glassraft.jobqueue.machine.retention import prunable_job_id_ranges
+from glassraft.jobqueue.machine.retention import prunable_job_id_ranges, sparing
+from glassraft.jobqueue.machine.schema import SPARED
 from glassraft.jobqueue.machine.state_machine_versions import STATE_MACHINE_V3
 from glassraft.jobqueue.machine.store import Job, Store
 from glassraft.jobqueue.machine.workflows.link_statuses import choose_outcome_status, record_outcome_before_deletion
@@ -22,13 +24,14 @@ class FinishedJob(NamedTuple):
     batch: int | None
     linked: int
     key: str | None
+    started: int
     first: int
     """The lowest ID of the consecutive jobs, ending with this one, that are deleted together."""
 
     @classmethod
     def from_job(cls, job: Job) -> Self:
         """Return a `FinishedJob` that deletes only this job, and not a range of consecutive jobs."""
-        return cls(job.id, job.state, job.queue, job.tags, job.batch, job.linked, job.key, job.id)
+        return cls(job.id, job.state, job.queue, job.tags, job.batch, job.linked, job.key, job.started, job.id)
 
     @property
     def ids_deleted_together(self) -> range:
@@ -58,6 +61,8 @@ def delete_jobs(store: Store, jobs: Sequence[FinishedJob], event: str) -> int:
     unique_keys.save_holder_details(
         store, [(job.first, job.id) for job in jobs if job.key is not None or job.first < job.id]
     )
+    for (queue, state), count in Counter((job.queue, job.state) for job in jobs if job.started & SPARED).items():
+        sparing.subtract(store, queue, state, count)
     deleted_ids = [id for job in jobs for id in job.ids_deleted_together]  # the version 2 digest depends on this order
     store.delete_jobs(deleted_ids)
     store.write_rows("tag gone", [(tag, job.id) for job in jobs if job.tags for tag in json.loads(job.tags)])

@@ -2,7 +2,7 @@
 
 A job is pruned when its retention period expires, or when its queue has more jobs in that finished state than the
 cluster allows (a surplus). Neither rule deletes a job that finished less than ten minutes ago, so that a repeated
-Complete receives its original response.
+Complete receives its original response. sparing.py exempts failed work from the second rule.
 
 From state machine version 4, a batch's results are kept while an unfinished job depends on the batch. Such a dependency
 is a single link, however many jobs the batch has. When a succeeded job of that batch is due to be pruned, it gets a
@@ -14,6 +14,7 @@ from collections.abc import Sequence
 from contextlib import closing
 from typing import Final
 
+from glassraft.jobqueue.machine.retention import sparing
 from glassraft.jobqueue.machine.retention.delete_job_rows import FINISHED_JOB_COLUMNS, FinishedJob, delete_jobs
 from glassraft.jobqueue.machine.state_machine_versions import STATE_MACHINE_V3, STATE_MACHINE_V4
 from glassraft.jobqueue.machine.store import Job, Store
@@ -24,7 +25,7 @@ from glassraft.jobqueue.machine.workflows.dependencies import (
     is_dependency_change_budget_spent,
 )
 from glassraft.jobqueue.machine.workflows.link_statuses import DEPENDENCY_STATUS_RESOLVED
-from glassraft.jobqueue.states import SUCCEEDED
+from glassraft.jobqueue.states import CANCELLED, DEAD, SUCCEEDED
 from glassraft.jobqueue.validators import MIN_RETENTION_MS
 
 PRUNE_BATCH_SIZE: Final = 1_024
@@ -45,12 +46,13 @@ JOBS_PAST_RETENTION_SQL: Final = (
 )
 JOBS_OVER_RETENTION_LIMIT_SQL: Final = (
     f"SELECT {FINISHED_JOB_COLUMNS} FROM jobs INDEXED BY jobs_finished"
-    " WHERE state = ? AND queue = ? AND finished_ms <= ? AND prune_ms IS NOT NULL"
+    " WHERE state = ? AND queue = ? AND (finished_ms, id) > (?, ?) AND finished_ms <= ? AND prune_ms IS NOT NULL"
     " ORDER BY finished_ms, id LIMIT ?"
 )
 OLDEST_FINISH_TIME_SQL: Final = (
     "SELECT finished_ms FROM jobs INDEXED BY jobs_finished"
-    " WHERE state = ? AND queue = ? AND prune_ms IS NOT NULL ORDER BY finished_ms, id LIMIT 1"
+    " WHERE state = ? AND queue = ? AND (finished_ms, id) > (?, ?) AND prune_ms IS NOT NULL"
+    " ORDER BY finished_ms, id LIMIT 1"
 )
 
 
@@ -69,37 +71,60 @@ def prune(store: Store, submitted: int, *, is_tick: bool) -> None:
     )
     budget = max(min_budget, 2 * submitted)
     if store.has_jobs_past_retention():
-        budget -= _prune_oldest(store, budget, JOBS_PAST_RETENTION_SQL, store.now_ms)
+        budget -= _prune_jobs(store, _find_oldest(store, budget, JOBS_PAST_RETENTION_SQL, store.now_ms))
         store.refresh_next_job_deletion_time()
-    limits = store.cluster.max_kept_jobs
     old_enough_ms = store.now_ms - MIN_RETENTION_MS
     for queue, state in _queues_over_retention_limit(store):
         if not _is_oldest_job_finished_by_cutoff(store, (queue, state), old_enough_ms - delay_ms):
             continue
-        count = min(budget, store.counts.count_jobs(queue, state) - limits[state])
-        budget -= _prune_oldest(store, count, JOBS_OVER_RETENTION_LIMIT_SQL, state, queue, old_enough_ms)
+        count = min(budget, _count_surplus(store, queue, state))
+        start = sparing.get_spared(store, queue, state).position
+        jobs = _find_oldest(store, count, JOBS_OVER_RETENTION_LIMIT_SQL, state, queue, *start, old_enough_ms)
+        if sparing.is_enabled(store, state):
+            budget -= _prune_or_spare_cancelled_jobs(store, queue, jobs)
+        else:
+            budget -= _prune_jobs(store, jobs)
         if budget <= 0:
             break
 
 
 def _queues_over_retention_limit(store: Store) -> Sequence[tuple[str, str]]:
-    return sorted(store.counts.find_queues_over_job_limit(store.cluster.max_kept_jobs))[:MAX_OVER_LIMIT_QUEUES_CHECKED]
+    """Return each (queue, state) with a surplus, except for dead jobs that are trimmed instead."""
+    keys = [
+        (queue, state)
+        for queue, state in store.counts.find_queues_over_job_limit(store.cluster.max_kept_jobs)
+        if _count_surplus(store, queue, state) > 0 and not (state == DEAD and sparing.is_enabled(store, state))
+    ]
+    return sorted(keys)[:MAX_OVER_LIMIT_QUEUES_CHECKED]
+
+
+def _count_surplus(store: Store, queue: str, state: str) -> int:
+    return sparing.count_unspared(store, queue, state) - store.cluster.max_kept_jobs[state]
+
+
+def _prune_or_spare_cancelled_jobs(store: Store, queue: str, jobs: list[FinishedJob]) -> int:
+    """Spare the jobs that a dependency has cancelled, and delete the others. Return the number handled."""
+    spared = {job.id for job in jobs if job.linked and sparing.was_cancelled_by_dependency(store, job.id)}
+    deleted = _prune_jobs(store, [job for job in jobs if job.id not in spared])
+    if is_dependency_change_budget_spent(store):  # The next search must not begin after jobs that are left over.
+        return deleted
+    sparing.spare(store, queue, CANCELLED, [job.id for job in jobs if job.id in spared])
+    return deleted + len(spared)
 
 
 def next_idle_pruning_time_ms(store: Store) -> int | None:
-    """Return when the leader must propose an empty command (Tick) just to delete old jobs, or None if it need not.
+    """Return when the leader must propose an empty command (Tick) just to delete or trim jobs, or else None.
 
     Without it, a full queue would stay full, since it rejects the commands that would prune it. A small surplus is
     left to ordinary commands, and causes a Tick only if none arrives.
     """
+    if sparing.has_trimming_backlog(store):
+        return store.now_ms
     times = [] if store.next_prune_ms is None else [store.next_prune_ms]
     for key in _queues_over_retention_limit(store):
         finished_ms = _oldest_job_finish_time_ms(store, key)
         if finished_ms is not None:
-            queue, state = key
-            is_small_surplus = (
-                store.counts.count_jobs(queue, state) - store.cluster.max_kept_jobs[state] < PRUNE_BATCH_SIZE
-            )
+            is_small_surplus = _count_surplus(store, *key) < PRUNE_BATCH_SIZE
             times.append(max(finished_ms + MIN_RETENTION_MS, store.now_ms if is_small_surplus else 0))
     return min(times) + MAX_PRUNE_DELAY_MS if times else None
 
@@ -121,15 +146,16 @@ def _oldest_job_finish_time_ms(store: Store, key: tuple[str, str]) -> int | None
     """
     if key not in store.oldest_finished_ms:
         queue, state = key
-        first = store.read(OLDEST_FINISH_TIME_SQL, (state, queue)).fetchone()
+        start = sparing.get_spared(store, queue, state).position
+        first = store.read(OLDEST_FINISH_TIME_SQL, (state, queue, *start)).fetchone()
         if first is None:
             return None
         store.oldest_finished_ms[key] = first[0]
     return store.oldest_finished_ms[key]
 
 
-def _prune_oldest(store: Store, count: int, query: str, *values: int | str) -> int:
-    """Delete up to `count` jobs: those that the query finds and those grouped with them. Return the number deleted."""
+def _find_oldest(store: Store, count: int, query: str, *values: int | str) -> list[FinishedJob]:
+    """Return the jobs that the query finds. With the jobs that are grouped with them, they are at most `count`."""
     jobs = []
     with closing(store.read(query, (*values, count))) as rows:
         for job in map(FinishedJob._make, rows):
@@ -138,6 +164,11 @@ def _prune_oldest(store: Store, count: int, query: str, *values: int | str) -> i
                 break
             jobs.append(job)
             count -= len(job.ids_deleted_together)
+    return jobs
+
+
+def _prune_jobs(store: Store, jobs: list[FinishedJob]) -> int:
+    """Delete those of the jobs that no other job needs, and return their number."""
     return delete_jobs(store, _filter_deletable(store, jobs), "pruned")
 
 
