@@ -36,7 +36,7 @@ def find_jobs_to_reject(queue: JobQueue, lines: Sequence[JobLine], ids: Sequence
         elif problem := next(filter(None, map(describe_problem, line.original_dependencies)), ""):
             reasons[position] = problem
         elif position < len(ids):
-            reasons[position] = "it lacked a dependency before the interruption"
+            reasons[position] = "it lacked a dependency in an earlier run"
     return reasons
 
 

@@ -102,6 +102,11 @@ def test_only_the_job_and_its_dependents_are_rejected(exported: list[Any], submi
     assert (render["task"], mail["task"], mail["after"]) == ("render", "mail", [render["id"]])
 
 
+def test_repeated_command_submits_nothing_more(exported: list[Any], submit: Run, queue: JobQueue) -> None:
+    assert [submit(exported)[0], submit(exported)[0]] == [exit_codes.REQUEST_REJECTED] * 2
+    assert len(list_copies(queue, exported)) == 2
+
+
 def test_resumed_submission_lists_the_same_jobs(
     exported: list[Any], submit: Run, queue: JobQueue, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -122,8 +127,9 @@ def test_resumed_submission_lists_the_same_jobs(
 
 
 def test_job_is_accepted_once_the_dependency_is_removed(exported: list[Any], submit: Run) -> None:
+    assert submit(exported[:1])[0] == exit_codes.REQUEST_REJECTED
     exported[0]["after"] = []
-    assert submit(exported)[0] == 0
+    assert submit(exported[:1])[0] == 0
 
 
 def test_skipped_job_is_not_checked(exported: list[Any], submit: Run) -> None:
