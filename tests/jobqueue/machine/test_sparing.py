@@ -6,6 +6,7 @@ from contextlib import closing
 import pytest
 
 from glassraft import JobQueue
+from glassraft.cli.exported_jobs import make_submittable
 from glassraft.cli.format.jobs import format_job_details
 from glassraft.jobqueue.commands import cluster_settings, commands
 from glassraft.jobqueue.commands.cluster_settings import ClusterSettings
@@ -79,6 +80,14 @@ def test_trimmed_job_shows_its_last_error_and_is_found_by_it(queue: QueueDriver)
     assert [(row["n"], row["to"], row["error"]) for row in details["history"]] == [(5, "dead", "OSError: last")]
     assert "attempt 2" in format_job_details(details).splitlines()[-1]
     assert [each["id"] for each in queue.reader.list_jobs(error="last")["jobs"]] == jobs[::-1]
+
+
+def test_export_of_trimmed_job_gives_the_same_copy_as_before(queue: QueueDriver) -> None:
+    [job] = kill(queue, 1, args=[7], tags=["mail"])
+    copy = make_submittable(queue.get(job))
+    kill(queue, LIMIT)
+    assert list_whole(queue, [job]) == []
+    assert make_submittable(queue.get(job)) == copy
 
 
 def test_repeated_fail_of_trimmed_job_gets_its_original_response(queue: QueueDriver) -> None:
