@@ -52,7 +52,7 @@ def _describe(task: Task[..., Any]) -> str:
 def find_mismatch(hooks: Iterable[str], functions: Iterable[tuple[str, str]]) -> str:
     """Compare this process with the worker's descriptions, and return the first difference or "".
 
-    A missing task is no difference, because the worker leaves its jobs to other workers.
+    A missing task does not count, because the worker leaves its jobs to other workers.
     """
     remedy = (
         'register it at the top level of an importable module, not under `if __name__ == "__main__":`, or run jobs '

@@ -1,4 +1,4 @@
-"""What a key promises to the submitter, tested through the client and without the reference model."""
+"""The promises of a key to the submitter, tested through the client and without the reference model."""
 
 import random
 from collections.abc import Iterator
@@ -13,7 +13,7 @@ from tests.support.sampling import mostly_thorough
 
 
 class Work(NamedTuple):
-    """What a submitter asks for. The arguments are not part of it, because a duplicate's are ignored."""
+    """The work that a submitter requests. The arguments are not part of it, because a duplicate's are ignored."""
 
     task: str
     partition: str | None

@@ -350,7 +350,7 @@ CREATE TABLE map_parts (
     PRIMARY KEY (batch, stop)
 ) WITHOUT ROWID;
 """
-"""What state machine version 12 adds to the tables. `jobs.due_ms` is the time for which a schedule submitted a job.
+"""The additions of state machine version 12. `jobs.due_ms` is the time for which a schedule submitted a job.
 The `holder_` columns describe a key's holder once its own rows are deleted (jobs/unique_keys.py).
 """
 
@@ -377,7 +377,7 @@ KEY_HOLDER_COLUMNS_SQL: Final = (
     "task, partition, batch,"
     " (SELECT group_concat(after) FROM dependencies INDEXED BY dependencies_of_jobs WHERE job = jobs.id)"
 )
-"""SQL expressions for the details of a job that decide whether it can stand in for another with the same key."""
+"""SQL expressions for the details of a job that decide whether another job with the same key is its duplicate."""
 
 WRITE_STATEMENTS: Final[Mapping[str, str]] = {
     "plain job": "INSERT INTO jobs (id, state, queue, task, priority, submitted_ms, at_ms, max_attempts,"

@@ -1,4 +1,4 @@
-"""Tests of keys whose holder cannot stand in for the submitted job."""
+"""Tests of keys that are held for other work than the submitted job's."""
 
 import sqlite3
 from collections.abc import Iterator

@@ -4,7 +4,7 @@ The cluster does not know what tasks declare. A worker sends the number with a c
 calls the task, and the job then keeps it. The column `jobs.max_attempts` shows where the number came from:
 
     n > 0   The submitter gave n, or the job was submitted before state machine version 12.
-    0       Nobody has given a number, so the default applies.
+    0       No number has been given, so the default applies.
     -n      The task declares n.
 """
 

@@ -180,7 +180,7 @@ class KeyResolution:
     def _find_misplaced_dependencies(self, after: Sequence[int | str]) -> list[int]:
         """Return the positions in `after` whose results would not follow those of existing jobs and earlier items.
 
-        Results are ordered by ID, and a key's holder is older than the job that it stands in for.
+        Results are ordered by ID, and a key's holder is older than the job that its duplicate would be.
         """
         misplaced = []
         newest_id = max((ids.parse_job_id(each) for each in after if isinstance(each, str)), default=0)

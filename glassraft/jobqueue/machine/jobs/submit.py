@@ -66,7 +66,7 @@ def create_jobs(
     """Create jobs and return their IDs or a rejection. The IDs start at `position` among the log entry's IDs.
 
     If `check_capacity` is false, even a full queue accepts the jobs. `has_caller` is false for follow-up and `on_dead`
-    jobs, whose submitter can no longer react to a rejection. They lose a key whose holder cannot stand in for them.
+    jobs, whose submitter can no longer react to a rejection. They lose a key that is held for other work.
     """
     first_id = store.new_job_id(position)
     if all(item.keys() <= FAST_PATH_JOB_OPTIONS for item in items):

@@ -31,7 +31,7 @@ class KeyHolder(NamedTuple):
 
 
 class HolderDetails(NamedTuple):
-    """What a key's holder does, and its place in a workflow. See key_resolution.py."""
+    """The work of a key's holder, and its place in a workflow. See key_resolution.py."""
 
     task: str
     partition: str | None

@@ -1,6 +1,6 @@
 """Named maps: batches that are filled by several commands, all of which a caller may repeat after a crash.
 
-A map has an owner, which is the job that submits it or nobody, and a checksum of all its jobs. Each command that adds
+A map has an owner, if a job submits it, and a checksum of all its jobs. Each command that adds
 jobs leaves one row with their positions and IDs, so a repeat creates only the missing jobs, even if the others have
 been pruned or it divides them into commands differently. The rows are deleted with the batch.
 """
