@@ -1,5 +1,6 @@
 """Tests of the manual's recipe for submitting jobs after a commit of SQLAlchemy."""
 
+import asyncio
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from pathlib import Path
@@ -118,6 +119,36 @@ def test_savepoint_whose_flush_fails_discards_its_jobs(shop: Shop) -> None:
                 shop.order(session, id)
                 session.add(Order(id=added_id))
     assert (shop.found, shop.list_orders()) == ({1: True, 3: True}, [1, 3, 4])
+
+
+def test_scoped_session_submits_its_jobs(shop: Shop) -> None:
+    from sqlalchemy import orm
+
+    session = orm.scoped_session(shop.sessions)
+    shop.order(session, 1)
+    session.rollback()
+    shop.order(session, 2)
+    session.commit()
+    session.remove()
+    assert shop.found == {2: True}
+
+
+@pytest.mark.parametrize("is_scoped", [False, True])
+def test_async_session_submits_its_jobs(shop: Shop, is_scoped: bool) -> None:
+    from sqlalchemy.ext.asyncio import async_scoped_session, async_sessionmaker
+
+    async def submit() -> None:
+        sessions = async_sessionmaker()
+        session = async_scoped_session(sessions, asyncio.current_task) if is_scoped else sessions()
+        async with session.begin():
+            shop._submit_on_commit(session, shop._find_order, 1)
+        shop._submit_on_commit(session, shop._find_order, 2)
+        await session.rollback()
+        shop._submit_on_commit(session, shop._find_order, 3)
+        await session.commit()
+
+    asyncio.run(submit())
+    assert list(shop.found) == [1, 3]
 
 
 def test_rollback_discards_a_job_that_preceded_every_statement(shop: Shop) -> None:
