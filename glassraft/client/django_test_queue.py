@@ -5,7 +5,9 @@ an empty queue if that has changed. Tests that submit nothing open none.
 """
 
 import os
+import sys
 import threading
+import traceback
 import unittest
 from typing import Any, Final
 
@@ -46,7 +48,16 @@ def _identify_running_test() -> object:
     """
     pytest_name = os.environ.get("PYTEST_CURRENT_TEST", "").rpartition(" ")[0]  # The last word is the phase.
     results = [*vars(unittest.signals)["_results"]]  # Each runner has called `unittest.registerResult`.
-    return pytest_name, [(result, result.testsRun) for result in results[-1:]]
+    return pytest_name or _find_pytest_name_in_stacks(), [(result, result.testsRun) for result in results[-1:]]
+
+
+def _find_pytest_name_in_stacks() -> str:
+    """Return the name that pytest has put into the environment, which a test may have cleared, or ""."""
+    for innermost in sys._current_frames().values():
+        for frame, _ in traceback.walk_stack(innermost):
+            if frame.f_code.co_name == "pytest_runtest_protocol" and "item" in frame.f_locals:
+                return str(frame.f_locals["item"].nodeid)
+    return ""
 
 
 TRANSPORT: Final = DjangoTestTransport()

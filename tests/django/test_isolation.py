@@ -52,6 +52,8 @@ configure(JobQueue(os.environ["SHOP_CLUSTER"]))
 """
 
 PYTEST_DJANGO_TESTS = """
+import os
+from unittest import mock
 import django, pytest
 django.setup()
 from django.test import utils
@@ -76,6 +78,15 @@ def early():
 def test_jobs_of_the_test_and_its_fixtures(early, repetition):
     add.enqueue(2, 2)
     assert [job.result() for job in drain()] == [2, 4]
+
+@pytest.mark.parametrize("repetition", ["first run", "second run"])
+def test_cleared_environment_keeps_the_queue(repetition):
+    for number in (1, 2):
+        with mock.patch.dict(os.environ, clear=True):
+            add.enqueue(number, 0)
+        add.enqueue(number, 10)
+    assert [job.result() for job in drain()] == [1, 11, 2, 12]
+    add.enqueue("left over", "")
 
 def test_job_queue_takes_precedence(job_queue):
     add.enqueue(1, 1)
