@@ -16,7 +16,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeVar
 
 from glassraft.errors import BadArgument
-from glassraft.tasks.callables import is_generator_callable
+from glassraft.tasks.callables import find_source_function, is_generator_callable
 from glassraft.tasks.task_definition_location import SourceLocation, find_registration_location
 from glassraft.util.at_fork import init_now_and_after_fork
 
@@ -125,7 +125,7 @@ def on_job_failure(function: FailureHook, /) -> FailureHook:
 def after_job(function: JobHook, /) -> JobHook:
     """Register a hook that runs after every task, whatever its outcome. The last one registered runs first.
 
-    An exception in the hook is only logged.
+    An exception in the hook is only logged, but a timeout or `sys.exit` there fails the attempt.
 
     Args:
         function: A sync or async function that takes the `CurrentJob`.
@@ -230,8 +230,16 @@ def modules_with_hooks() -> list[str]:
 
 
 def describe_hooks(excluded: Collection[object] = ()) -> list[str]:
-    """Return a description of each registered hook that is the same in every process, such as "@before_job log"."""
-    return [f"@{each.kind} {name_of(each.function)}" for each in _registrations if each.function not in excluded]
+    """Return a description of each registered hook that is the same in every process, such as "@before_job log".
+
+    Hooks from one definition count once, because the worker may call an app factory more often than its processes do.
+    """
+    definitions = dict.fromkeys(
+        (f"@{each.kind} {name_of(each.function)}", getattr(find_source_function(each.function), "__code__", None))
+        for each in _registrations
+        if each.function not in excluded
+    )
+    return [description for description, _ in definitions]
 
 
 # Starting and stopping a process

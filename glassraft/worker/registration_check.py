@@ -4,15 +4,14 @@ Another process registers them by importing their modules, so it misses whatever
 compares descriptions with the worker's after its start hooks, which may register more.
 """
 
-import os
 from collections import Counter
 from collections.abc import Iterable, Mapping
 from typing import Any
 
 from glassraft.errors import BadArgument
-from glassraft.tasks.callables import iter_layers
 from glassraft.tasks.hooks import describe_hooks
 from glassraft.tasks.registry import TASKS, Task
+from glassraft.worker.function_description import FunctionDescription, describe_function
 
 
 class RegistrationMismatch(BadArgument):
@@ -31,25 +30,18 @@ def check_tasks_are_registered(tasks: Mapping[str, Task[..., Any]]) -> None:
 
 
 def _have_same_function(task: Task[..., Any], registered: Task[..., Any]) -> bool:
-    is_imported_again = registered.place.is_reload_of(task.place) and _describe(task) == _describe(registered)
-    return task.function == registered.function or is_imported_again
+    if task.function == registered.function:
+        return True
+    is_imported_again = registered.place.is_reload_of(task.place)
+    return is_imported_again and describe_function(task.function).matches(describe_function(registered.function))
 
 
-def describe_functions(tasks: Iterable[Task[..., Any]]) -> list[tuple[str, str]]:
-    """Return each task's name, with a description of its function that is the same in every process."""
-    return [(task.name, _describe(task)) for task in tasks]
+def describe_functions(tasks: Iterable[Task[..., Any]]) -> list[tuple[str, FunctionDescription]]:
+    """Return each task's name, with a description of its function."""
+    return [(task.name, describe_function(task.function)) for task in tasks]
 
 
-def _describe(task: Task[..., Any]) -> str:
-    """Describe the function below any decorators. Its module is omitted, because one file can have two names."""
-    layers = iter_layers(task.function, through_decorators=True)
-    for code in reversed([each.__code__ for each in layers if hasattr(each, "__code__")]):
-        if not code.co_filename.startswith("<"):  # Generated code may have another name in each process.
-            return f"{code.co_name} at {os.path.basename(code.co_filename)}:{code.co_firstlineno}"
-    return "a function without a source file"
-
-
-def find_mismatch(hooks: Iterable[str], functions: Iterable[tuple[str, str]]) -> str:
+def find_mismatch(hooks: Iterable[str], functions: Iterable[tuple[str, FunctionDescription]]) -> str:
     """Compare this process with the worker's descriptions, and return the first difference or "".
 
     A missing task does not count, because the worker leaves its jobs to other workers.
@@ -61,7 +53,7 @@ def find_mismatch(hooks: Iterable[str], functions: Iterable[tuple[str, str]]) ->
     if missing := Counter(hooks) - Counter(describe_hooks()):
         return f"jobs would run without the hook {min(missing)}, which their processes do not import: {remedy}"
     for name, expected in functions:
-        if name in TASKS and (found := _describe(TASKS[name])) != expected:
+        if name in TASKS and not (found := describe_function(TASKS[name].function)).matches(expected):
             return (
                 f"jobs of {name!r} would run {found}, which their processes import, instead of {expected}: {remedy}. "
                 "If the file has changed, restart the worker and its executor"

@@ -2,13 +2,14 @@
 
 import json
 import runpy
+from collections.abc import Callable
 from pathlib import Path
 
 import pytest
 
-from glassraft import JobQueue, Worker, before_job
+from glassraft import JobQueue, Worker, before_job, remove_hook
 from glassraft.tasks.hooks import describe_hooks
-from glassraft.worker.registration_check import find_mismatch
+from glassraft.worker.registration_check import describe_functions, find_mismatch
 from tests.support.missing_packages import require_packages
 from tests.support.scripts import run_script
 
@@ -106,8 +107,40 @@ def test_worker_runs_jobs_if_its_processes_get_what_they_should(
 @pytest.mark.usefixtures("tasks_as_before")
 def test_missing_hook_is_found_although_another_has_its_name() -> None:
     before_job(lambda job: None)
-    assert find_mismatch(describe_hooks(), ()) == ""
-    assert "without the hook @before_job <lambda>" in find_mismatch(describe_hooks() * 2, ())
+    other = before_job(lambda job: None)
+    expected = describe_hooks()
+    assert find_mismatch(expected, ()) == ""
+    remove_hook(other)
+    assert "without the hook @before_job <lambda>" in find_mismatch(expected, ())
+
+
+@pytest.mark.usefixtures("tasks_as_before")
+def test_hook_of_a_factory_that_only_the_worker_calls_again_is_not_missing() -> None:
+    def create_app() -> Callable[..., None]:
+        return before_job(lambda job: None)
+
+    create_app()
+    second = create_app()
+    expected = describe_hooks()
+    remove_hook(second)
+    assert find_mismatch(expected, ()) == ""
+
+
+@pytest.mark.usefixtures("tasks_as_before")
+@pytest.mark.parametrize(
+    ("old", "new", "is_same"),
+    [("", "", True), ("'a'", "'c'", False), ("min", "max", False), ("+", "-", False), ("True", "False", False)],
+)
+def test_function_on_another_line_is_accepted_only_if_it_is_unchanged(
+    old: str, new: str, is_same: bool, tmp_path: Path
+) -> None:
+    file = tmp_path / "mine.py"
+    source = "import glassraft\n@glassraft.task\ndef pick(x, live=True): return min(x + x, key=lambda y: y in {'a', 1})"
+    file.write_text(source)
+    expected = describe_functions([runpy.run_path(str(file))["pick"]])
+    file.write_text("# A comment\n" + source.replace(old, new))
+    runpy.run_path(str(file))
+    assert (find_mismatch((), expected) == "") is is_same
 
 
 @pytest.mark.usefixtures("tasks_as_before")
