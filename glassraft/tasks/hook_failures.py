@@ -23,8 +23,8 @@ class HookFailure:
 
     def describe(self) -> str:
         if self.has_task_returned:
-            return f"the task had returned, but the hook {self.hook} failed"
-        return f"the task did not run, because the hook {self.hook} failed"
+            return f"The task had returned, but the hook {self.hook} failed."
+        return f"The task did not run, because the hook {self.hook} failed."
 
     def may_retry(self, task: "Task[..., Any]", error: BaseException) -> bool:
         """Return True if the hook's exception allows another attempt."""

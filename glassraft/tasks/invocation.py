@@ -248,8 +248,11 @@ def _outcome_from_error(
     )
     cause = find_decisive_error(task, error)
     message = "".join(traceback.format_exception_only(type(cause), cause)).strip()
-    if hook_failure is not None:
-        message = f"{hook_failure.describe()}: {message}"
+    if hook_failure is not None:  # As with an exception's note, the error starts with the class and ends the traceback.
+        note = f"\n{hook_failure.describe()}"
+        room = MAX_ERROR_BYTES - len(note.encode())
+        message = message.encode(errors="replace")[:room].decode(errors="ignore") + note
+        formatted = f"{formatted.rstrip()}{note}\n"[-MAX_TRACEBACK_BYTES:]
     message = message[:MAX_ERROR_BYTES]
     gives_up = isinstance(cause, Exception) and isinstance(cause, (GiveUp, *task.give_up_on))
     retry = _may_retry(task, error, hook_failure)

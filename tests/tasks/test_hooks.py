@@ -37,6 +37,7 @@ from glassraft import (
     remove_hook,
     task,
 )
+from glassraft.jobqueue.validators import MAX_ERROR_BYTES
 from glassraft.tasks import hooks, invocation, registry, tracing
 from glassraft.tasks.attempt_outcome import AttemptOutcome
 from glassraft.tasks.hooks import JobLifecycleHooks
@@ -188,7 +189,23 @@ def test_exception_before_the_task_is_always_retried(run: Run, make_hook: Any, r
     hook = register(make_hook(lambda job: fail()))
     outcome = run(lambda: calls.append("task"), rules=rules)
     assert (outcome.ok, outcome.retry, calls) == (False, True, [])
-    assert outcome.error == f"the task did not run, because the hook {hook.__name__} failed: ValueError: no"
+    assert outcome.error == f"ValueError: no\nThe task did not run, because the hook {hook.__name__} failed."
+
+
+@pytest.mark.parametrize("args", [(), ("secret",), ("secret é" * MAX_ERROR_BYTES,)], ids=["bare", "short", "long"])
+def test_error_of_a_hook_keeps_its_explanation_and_can_be_redacted(run: Run, args: tuple[str, ...]) -> None:
+    from glassraft.web.redaction import _hide_fields  # Only this test needs Flask.
+
+    @before_job
+    def connect(job: object) -> None:
+        raise OSError(*args)
+
+    outcome = run(lambda: None)
+    assert outcome.error.endswith("the hook connect failed.")
+    assert len(outcome.error.encode()) <= MAX_ERROR_BYTES
+    shown = _hide_fields({"error": outcome.error, "traceback": outcome.traceback})
+    assert shown["error"] == "OSError: (hidden)"
+    assert shown["traceback"].endswith(", in connect\n")
 
 
 @pytest.mark.parametrize("is_async", [False, True])
@@ -208,7 +225,7 @@ def test_failed_commit_is_retried_only_if_retry_on_lists_it(
     hook = around_job(make_committing_hook(error, is_async=is_async))
     outcome = run(lambda: current_job().submit_on_success("next"), rules=rules, max_attempts=3)
     assert (outcome.ok, outcome.retry, outcome.submit) == (False, is_retried, ())
-    assert outcome.error == f"the task had returned, but the hook {hook.__name__} failed: TimeoutError: locked"
+    assert outcome.error == f"TimeoutError: locked\nThe task had returned, but the hook {hook.__name__} failed."
     assert [each.exc_info and each.exc_info[1] for each in caplog.records] == ([] if is_retried else [error])
 
 

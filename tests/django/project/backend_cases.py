@@ -356,6 +356,7 @@ class Signals(QueueTestCase):
     def test_hook_that_fails_before_the_task_sends_both_signals(self):
         result = tasks.add.using(max_attempts=2, backoff={"delays": [60]}).enqueue(1, 2)
         assert self.list_signals_with_hook(before_job, lambda job: 1 / 0, result) == ["RUNNING", "READY"]
+        assert [error.exception_class for error in result.errors] == [ZeroDivisionError]
 
     def test_failed_commit_in_a_hook_corrects_the_signal(self):
         def commit(job):
@@ -365,6 +366,7 @@ class Signals(QueueTestCase):
         for task, args in ((tasks.add, (1, 2)), (tasks.echo_async, (1,))):
             result = task.using(max_attempts=2).enqueue(*args)
             assert self.list_signals_with_hook(around_job, commit, result) == ["RUNNING", "SUCCESSFUL", "FAILED"]
+            assert [error.exception_class for error in result.errors] == [OSError]
 
     def test_failing_receiver_does_not_affect_the_job(self):
         for signal in (signals.task_started, signals.task_finished):
