@@ -23,10 +23,6 @@ class Commit:
         self._first_failure: Exception | None = None
         self._unavailable_queues: list[JobQueue] = []
 
-    @property
-    def has_failed(self) -> bool:
-        return self._first_failure is not None
-
     def submit(self, description: str, queue: JobQueue | None, submit: Callable[[], T]) -> T | None:
         """Call `submit` and return its value, or log the loss of its job and return None.
 

@@ -3,11 +3,9 @@
 Django's `on_commit` has two gaps. If a callback raises, the later ones are discarded. And if autocommit is off,
 callbacks run only when it is turned on again, which may never happen. Django has no signal for either case, so this
 module wraps three methods of each connection object for which it makes a callback. Other callbacks are not affected.
-The wrappers also raise the error of a failed submission, once all callbacks of the outermost commit have run.
+The wrappers also raise the error of a failed submission, once all callbacks have run.
 """
 
-import sys
-import traceback
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
@@ -55,7 +53,7 @@ def _find_callback(entry: tuple[Any, Any, bool]) -> _Callback | None:
 
 @contextmanager
 def _share_commit(callbacks: Sequence[_Callback]) -> Iterator[None]:
-    """Give the callbacks that the block runs one `Commit`, and have the outermost commit raise its first failure."""
+    """Give the callbacks that the block runs one `Commit`, and then raise its first failure."""
     commit = Commit()
     for callback in callbacks:
         callback.commit = commit
@@ -66,23 +64,7 @@ def _share_commit(callbacks: Sequence[_Callback]) -> Iterator[None]:
         for callback in callbacks:
             callback.run()
         raise
-    if not commit.has_failed:
-        return
-    outer_callbacks = _find_callbacks_of_outermost_commit()
-    if outer_callbacks is None:
-        commit.raise_first_failure()
-    else:
-        outer_callbacks.append((set(), commit.raise_first_failure, False))
-
-
-def _find_callbacks_of_outermost_commit() -> list[tuple[Any, Any, bool]] | None:
-    """Return the entries that Django has yet to run, or None unless the caller is inside a commit callback.
-
-    Django keeps them only in a local variable. That commit may have no wrapper, because it need not have had a job.
-    """
-    frames = [frame for frame, _ in traceback.walk_stack(sys._getframe())]
-    commits = [frame for frame in frames if frame.f_code.co_name == "run_and_clear_commit_hooks"]
-    return commits[-1].f_locals.get("current_run_on_commit") if commits else None
+    commit.raise_first_failure()
 
 
 def _run_all_callbacks(connection: Any) -> None:

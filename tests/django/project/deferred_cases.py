@@ -214,21 +214,6 @@ class Deferred(WithQueue, TransactionTestCase):
             Order.objects.using("archive").create()
         assert Order.objects.using("archive").count() == 1
 
-    def test_loss_in_a_callbacks_own_transaction_is_raised_after_the_outer_callbacks(self):
-        for alias, is_wrapped in (("default", False), ("default", True), ("archive", False)):
-            if not is_wrapped:  # As in a new thread, whose connection has not deferred a job yet.
-                vars(transaction.get_connection(alias)).pop("run_and_clear_commit_hooks", None)
-            later_callback = mock.Mock()
-            with (
-                mock.patch.object(JobQueue, "submit", side_effect=NoQuorum("no leader")),
-                self.assertLogs("django.db", "ERROR") as logs,
-                self.assertRaisesMessage(NoQuorum, "no leader"),
-                transaction.atomic(alias),
-            ):
-                transaction.on_commit(transaction.atomic(lambda: tasks.add.enqueue(1, 1)), alias)
-                transaction.on_commit(later_callback, alias)
-            assert (later_callback.call_count, len(logs.output)) == (1, 1)
-
     def test_submit_on_commit_is_not_deferred_twice(self):
         with transaction.atomic():
             submit_on_commit(tasks.add, 1, 1)
