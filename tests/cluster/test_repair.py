@@ -179,13 +179,13 @@ def test_damaged_arguments_give_retryable_fault_and_leak_nothing(make_cluster: M
 
 
 def has_only_one_set_of_descriptors(pid: int) -> bool:
-    """Return True if a node has closed its old files, its old event log and the selectors of its old servers."""
+    """Return True if a node has closed its old files and its old event log, and holds no selector."""
     try:
         targets = [os.readlink(path) for path in Path(f"/proc/{pid}/fd").iterdir()]
     except FileNotFoundError:  # a connection has just closed
         return False
     counts = [sum(part in target for target in targets) for part in ("/damaged/", ".jsonl", "eventpoll")]
-    return counts == [0, 1, 1]
+    return counts == [0, 1, 0]
 
 
 def test_deep_check_reports_damage_although_node_restarts(make_cluster: MakeCluster) -> None:
