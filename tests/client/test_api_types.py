@@ -183,6 +183,7 @@ def exercise_schedules(check, queue, clock):
     clock.move(61)
     eventually(lambda: schedules.get("plain")["history"])
     check(schedules.run, "plain")
+    check(queue.take, "w5", count=1_000)
     for schedule in check(schedules.list):
         check(schedules.get, schedule["name"])
 

@@ -66,8 +66,9 @@ USES: dict[str, Callable[[QueueDriver, str], object]] = {
 def test_damaged_arguments_are_never_used(queue: QueueDriver, use: str, statement: str) -> None:
     job = submit_payment(queue, key="k")
     damage(queue, statement)
-    if use == "replace" and "task" in statement:
-        queue.submit("pay", key="k")  # A job of another task is not replaced, so its arguments are not read.
+    if use == "replace" and "task" in statement:  # Only a submission of the holder's task reads its arguments.
+        with pytest.raises(DamagedPayload):
+            queue.submit("pax", key="k", on_conflict="replace")
         use = "get"
     with pytest.raises(DamagedPayload):
         USES[use](queue, job)
