@@ -71,6 +71,10 @@ def list_original_dependencies(value: Any) -> tuple[str, ...]:
     return tuple(each for each in _dependencies_of_copy(value) if isinstance(each, str)) if is_exported(value) else ()
 
 
+def find_original_id(value: Any) -> str | None:
+    return str(value["id"]) if is_exported(value) and "id" in value else None
+
+
 def find_failed_batch(value: Any) -> str | None:
     """Return the name of an exported job's batch if the job is dead or cancelled, or else None."""
     if is_exported(value) and value.get("batch") and value.get("state") in (DEAD, CANCELLED):

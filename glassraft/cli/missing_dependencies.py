@@ -31,20 +31,25 @@ def find_jobs_to_reject(queue: JobQueue, lines: Sequence[JobLine], ids: Sequence
     for position, line in enumerate(lines):
         if position < len(ids) and ids[position] != REJECTED:
             continue
-        if rejected := [each for each in line.job.get("after", ()) if each in reasons]:
-            reasons[position] = f"it depends on the job on line {lines[rejected[0]].number}"
+        if reason := describe_rejected_dependency(line, lines, reasons):
+            reasons[position] = reason
         elif problem := next(filter(None, map(describe_problem, line.original_dependencies)), ""):
             reasons[position] = problem
         elif position < len(ids):
-            reasons[position] = "it lacked a dependency in an earlier run"
+            reasons[position] = "an earlier run rejected it for its key or a dependency"
     return reasons
+
+
+def describe_rejected_dependency(line: JobLine, lines: Sequence[JobLine], reasons: dict[int, str]) -> str:
+    rejected = [each for each in line.job.get("after", ()) if each in reasons]
+    return f"it depends on the job on line {lines[rejected[0]].number}" if rejected else ""
 
 
 def format_rejections(name: str, lines: Sequence[JobLine], reasons: dict[int, str]) -> str:
     numbered = sorted((lines[position].number, reason) for position, reason in reasons.items())
     remedy = (
         f"submitted {len(lines) - len(reasons):,} of {len(lines):,} jobs. To run the others, copy only their lines to "
-        'a new file, and remove those dependencies from "after"; the jobs then lack their results'
+        'a new file, and change those keys or remove those dependencies from "after"; the jobs then lack their results'
     )
     return "\n".join([*(f"{name}:{number}: not submitted: {reason}" for number, reason in numbered), remedy])
 

@@ -150,3 +150,47 @@ def test_deleted_dependency_is_dropped_only_if_it_had_no_result(
 ) -> None:
     exported[0] |= {"deleted_dependencies": {exported[0]["after"][0]: outcome}, "on_dependency": policy}
     assert (submit(exported)[0] == 0) == is_accepted
+
+
+def export_keyed_chain(queue: JobQueue) -> list[Any]:
+    """Run a chain of three jobs, whose second still holds its key, and an unrelated job. Return their export."""
+    charge = {"task": "charge", "after": [0], "key": "order 7", "unique_for": "30d"}
+    jobs = queue.submit_many([{"task": "prepare"}, charge, {"task": "mail", "after": [1]}, {"task": "other"}])
+    run_jobs(queue, failing="")
+    return [queue.get(job) for job in jobs]
+
+
+def test_step_whose_original_holds_its_key_counts_as_existing(submit: Run, queue: JobQueue) -> None:
+    originals = export_keyed_chain(queue)
+    status, output = submit(originals)
+    assert status == 0
+    assert "1 of the jobs already existed" in output
+    copies = [(job["task"], job.get("after")) for job in list_copies(queue, originals)]
+    assert copies == [("prepare", None), ("mail", [originals[1]["id"]]), ("other", None)]
+
+
+def test_step_whose_key_is_held_for_other_work_is_rejected_with_its_dependents(submit: Run, queue: JobQueue) -> None:
+    originals = export_keyed_chain(queue)
+    originals[1]["task"] = "refund"
+    status, output = submit(originals)
+    assert status == exit_codes.REQUEST_REJECTED
+    assert ":2: not submitted: the key 'order 7'" in output
+    assert ":3: not submitted: it depends on the job on line 2" in output
+    assert "submitted 2 of 4 jobs" in submit(originals)[1]
+    assert [job["task"] for job in list_copies(queue, originals)] == ["prepare", "other"]
+
+
+def test_dependent_of_a_purged_key_holder_is_rejected(submit: Run, queue: JobQueue) -> None:
+    originals = export_keyed_chain(queue)
+    queue.purge(originals[1]["id"])
+    status, output = submit(originals)
+    assert status == exit_codes.REQUEST_REJECTED
+    assert ":3: not submitted" in output
+    assert [job["task"] for job in list_copies(queue, originals)] == ["prepare", "other"]
+
+
+def test_held_key_stops_an_import_that_asks_to_refuse_it(submit: Run, queue: JobQueue) -> None:
+    originals = export_keyed_chain(queue)
+    originals[1]["on_conflict"] = "refuse"
+    assert submit(originals)[0] == exit_codes.REQUEST_REJECTED
+    assert list_copies(queue, originals) == []
