@@ -97,6 +97,15 @@ def test_every_day_of_an_outage_gets_its_own_summary(queue, query, clock):
     assert count_jobs(queue) == jobs_of_nights(3)
 
 
+def test_report_without_a_due_time_needs_a_day(queue, query):
+    without_day = queue.submit("sales_report")
+    queue.submit("sales_report", "2027-03-02")
+    drain()
+    assert without_day.state == "dead"
+    assert "pass the day" in queue.get(without_day)["error"]
+    assert query("SELECT * FROM summaries") == SUMMARIES[1:2]
+
+
 def test_only_a_run_that_was_due_has_a_due_time(queue, clock):
     seen = []
     note_due = task(name="note_due")(lambda: seen.append(current_job().due))
