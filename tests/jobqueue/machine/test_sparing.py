@@ -105,6 +105,13 @@ def test_retried_job_continues_its_trimmed_history_and_is_whole_if_it_dies_again
     assert list_whole(queue, jobs) == [jobs[0], jobs[3]]
 
 
+def test_retried_job_keeps_the_error_of_its_trimmed_history(queue: QueueDriver) -> None:
+    job, *_ = kill(queue, 3)
+    [event] = queue.get(job)["history"]
+    queue.retry(job)
+    assert queue.get(job)["history"][0] == event
+
+
 def test_purged_jobs_leave_room_for_as_many_whole_ones_as_before(queue: QueueDriver) -> None:
     jobs = kill(queue, 4)
     queue.purge(jobs[0], jobs[3])

@@ -35,6 +35,7 @@ WHOLE_DEAD_JOBS_SQL: Final = (
     " ORDER BY finished_ms, id LIMIT ?"
 )
 FINISH_TIME_SQL: Final = "SELECT finished_ms FROM jobs WHERE id = ?"
+ERROR_SQL: Final = "SELECT error FROM jobs WHERE id = ?"
 WAS_CANCELLED_BY_DEPENDENCY_SQL: Final = (
     "SELECT 1 FROM jobs JOIN history ON job = id AND n = history_n WHERE id = ? AND event = 'dependency_ended'"
 )
@@ -71,7 +72,11 @@ def spare(store: Store, queue: str, state: str, job_ids: Sequence[int]) -> None:
 
 
 def on_job_retried(store: Store, job: Job) -> None:
+    """Stop sparing a job, and return a trimmed job's error to its last event. Call this before the row changes."""
     if job.started & SPARED:
+        if job.state == DEAD:
+            (error,) = store.read(ERROR_SQL, (job.id,)).fetchone()
+            store.write_rows("history noted", [(error, job.id, job.history_n)])
         store.write_rows("job unmarked", [(SPARED, job.id)])
         subtract(store, job.queue, job.state, 1)
 
