@@ -164,7 +164,8 @@ def map(
         BadArgument: `task` is not a task or has a `key`, or an item does not fit its signature.
         Fault: `batch_closed` if a closed batch has this name, and the caller may not repeat it. `bad_argument` if
             another job began the map, or if a repeat differs in the number or order of the jobs, or in their tasks,
-            arguments, queues or partitions.
+            arguments, queues or partitions. `key_held` if another job holds the key of `then`, because that job
+            would not wait for this batch; the items have been submitted by then.
         NoQueue: `queue` is None and no default queue is set.
         PartlySubmitted: Only some of the jobs were submitted.
     """

@@ -50,8 +50,20 @@ def alert(dead_job: str, partition: str | None, key: str) -> None:
 
 @task(name="keyed parent")
 def parent(name: str, options: dict[str, Any]) -> None:
-    PARENT_RUNS.append(current_job().id)
-    current_job().submit_on_success(name, options["partition"], options["key"], **options)
+    job = current_job()
+    PARENT_RUNS.append(job.id)
+    if "after" in options:
+        options["after"].append(job.id)
+    job.submit_on_success(name, options["partition"], options["key"], **options)
+
+
+@task(name="keyed crawl")
+def crawl(page: str, batch: str) -> None:
+    job = current_job()
+    PARENT_RUNS.append(job.id)
+    assert len(PARENT_RUNS) < 20, "the keys did not stop the cycle"
+    for link in sorted({"a", "b", "c"} - {page}):
+        job.submit_on_success(crawl.options(key=link, unique_for="1h", batch=batch, after=[job.id]), link, batch)
 
 
 @task(name="keyed failure")
@@ -86,6 +98,8 @@ class RandomSubmitter:
         self.jobs: list[tuple[str, Work]] = []
         self.indirect_work: list[Work] = []
         """The follow-up and `on_dead` jobs, whose IDs the user does not learn."""
+        self.parents: list[tuple[str, Work]] = []
+        """The jobs whose follow-up job depends on another job, which the holder of its key may lack."""
         self.dependencies: list[tuple[str, str]] = []
         self.groups: list[tuple[str, list[str]]] = []
 
@@ -132,6 +146,12 @@ class RandomSubmitter:
         parent.submit(name, spec)
         self.indirect_work.append(Work(name, *args))
 
+    def submit_follow_up_with_dependency(self) -> None:
+        spec = self.choose_spec(("return", "replace"))
+        name, args = spec.pop("task"), spec.pop("args")
+        job = parent.submit(name, {**spec, "after": [ship.submit(None, "earlier")]})
+        self.parents.append((job, Work(name, *args)))
+
     def submit_on_dead(self) -> None:
         spec = {**self.choose_spec(), "task": alert.name}
         self.queue.submit(fail.name, on_dead=spec)
@@ -139,8 +159,9 @@ class RandomSubmitter:
 
     def submit_at_random(self) -> None:
         direct = [self.submit_list, self.submit_chain, self.submit_group, self.submit_batch]
+        indirect = [self.submit_follow_up, self.submit_follow_up_with_dependency, self.submit_on_dead]
         try:
-            self.random.choice([*direct, self.submit_follow_up, self.submit_on_dead])()
+            self.random.choice([*direct, *indirect])()
         except Fault as fault:
             if fault.name not in ("key_held", "not_found"):  # A new job cannot depend on a pruned holder.
                 raise
@@ -153,6 +174,12 @@ def test_acknowledged_submission_runs_its_own_task_or_raises(queue: JobQueue, cl
         for _ in range(user.random.randint(1, 6)):
             user.submit_at_random()
         drain(queue)
+        while user.parents:
+            job, work = user.parents.pop()
+            if queue.get(job)["state"] == "succeeded":
+                user.indirect_work.append(work)
+            else:
+                assert (queue.get(job)["state"], "lacks a dependency" in queue.get(job)["error"]) == ("dead", True)
         clock.move(user.random.choice(["1m", "8d", "40d"]))  # Jobs are pruned after 7 days, and keys expire after 30.
         drain(queue)
 
@@ -162,6 +189,16 @@ def test_acknowledged_submission_runs_its_own_task_or_raises(queue: JobQueue, cl
     assert len(PARENT_RUNS) == len(set(PARENT_RUNS))
     assert [(first, then) for first, then in user.dependencies if first not in RESULTS_SEEN[then]] == []
     assert [(then, RESULTS_SEEN[then]) for then, _ in user.groups] == user.groups
+
+
+def test_keys_end_a_crawl_and_a_second_batch_dies_at_its_first_attempt(queue: JobQueue) -> None:
+    queue.batch("first").submit(crawl, "home", "first")
+    drain(queue)
+    assert len(PARENT_RUNS) == 4
+    second = queue.batch("second").submit(crawl, "home", "second")
+    drain(queue)
+    assert (second.state, len(PARENT_RUNS)) == ("dead", 5)
+    assert "include the batch's name in the key" in queue.get(second)["error"]
 
 
 def test_map_of_a_task_with_a_key_is_rejected_before_its_batch_is_opened(queue: JobQueue) -> None:

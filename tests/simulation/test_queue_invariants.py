@@ -258,6 +258,24 @@ def test_mutant_diverges_from_reference_model(story: Script) -> None:
         story.play(queue)
 
 
+def test_model_agrees_about_follow_up_jobs_whose_keys_are_held() -> None:
+    queue = CheckedQueue()
+    keyed = {"task": "ship", "key": "k", "queue": "other"}
+    queue.command("Submit", commands.check_submit_jobs_command([keyed]))
+    queue.submit()
+    job, token = queue.take_one()
+    refusing = {**keyed, "on_conflict": "refuse"}
+    for items in (
+        [refusing],
+        [refusing, {**keyed, "after": [0]}],
+        [{"task": "pay"}, keyed, {"task": "total", "after": [0, 1]}],
+        [{**keyed, "after": [job]}, {**keyed, "task": "invoice"}],
+    ):
+        assert queue.state(job) == "running"
+        queue.command("Complete", commands.check_complete_jobs_command([[job, token, None, items]]))
+    assert queue.state(job) == "succeeded"
+
+
 def test_every_queue_mutant_has_script() -> None:
     queue_mutants = {name for name, rule in MUTANTS.items() if rule.conditions.mixed_workload}
     assert queue_mutants == {story.rule for story in SCRIPTS}

@@ -7,6 +7,7 @@ from typing import Any
 import pytest
 
 from glassraft.jobqueue.commands import commands
+from glassraft.jobqueue.commands.records import NON_RETRYABLE_COMPLETION_ERRORS
 from glassraft.jobqueue.machine import schema
 from glassraft.jobqueue.machine.cluster_settings import encode_version_upgrade
 from glassraft.jobqueue.machine.store import Rejection
@@ -147,10 +148,42 @@ def test_chain_whose_steps_share_a_key_is_rejected(queue: QueueDriver) -> None:
     reject(queue, KEYED, {**KEYED, "after": [0]})
 
 
-def test_follow_up_job_loses_a_key_whose_holder_lacks_its_dependency(queue: QueueDriver) -> None:
+def test_error_names_the_cause_if_the_batch_of_the_holder_has_expired(queue: QueueDriver) -> None:
+    open_batch(queue, "b")
+    queue.submit_many([{**KEYED, "batch": "b"}])
+    queue.execute("CloseBatch", commands.check_close_job_batch_command("b"))
+    run_and_prune_all(queue)
+    open_batch(queue, "b")
+    assert "whose batch no longer exists" in reject(queue, {**KEYED, "batch": "b"}).message
+
+
+@pytest.mark.parametrize(
+    ("items", "cause"),
+    [
+        ([{"task": "pay"}, {**KEYED, "after": [0]}], "lacks a dependency"),
+        ([{**KEYED, "batch": "b"}], "not in batch 'b'"),
+        ([*keyed("new", "k"), {"task": "total", "after": [0, 1]}], "another order"),
+        ([{**KEYED, "on_conflict": "refuse"}, {**KEYED, "batch": "b"}], "not in batch 'b'"),
+    ],
+)
+def test_completion_is_rejected_for_good_if_a_holder_is_outside_the_workflow_of_a_follow_up_job(
+    queue: QueueDriver, items: list[dict[str, Any]], cause: str
+) -> None:
+    open_batch(queue, "b")
     queue.submit_many([KEYED])
-    assert complete_with(queue, {"task": "pay"}, {**KEYED, "after": [0]})["state"] == "succeeded"
-    assert [job["state"] for job in jobs_of(queue, "ship")] == ["ready", "waiting"]
+    response = complete_with(queue, *items)
+    assert response["why"] in NON_RETRYABLE_COMPLETION_ERRORS
+    assert cause in response["message"]
+    assert [job["task"] for job in queue.reader.list_jobs()["jobs"]] == ["parent", "ship"]
+
+
+def test_follow_up_job_that_depends_on_the_completing_job_is_an_ordinary_duplicate(queue: QueueDriver) -> None:
+    for _ in range(2):
+        queue.submit("parent", queue="parents")
+        job, token = queue.take_one(queues=["parents"])
+        completion = [job, token, None, [{**KEYED, "after": [job]}]]
+        assert queue.execute_items("Complete", commands.check_complete_jobs_command([completion]))[0]["ok"]
+    assert len(jobs_of(queue, "ship")) == 1
 
 
 @pytest.mark.parametrize("shape", ["chain", "group", "batch"])
@@ -184,14 +217,6 @@ def test_group_is_rejected_only_if_a_duplicate_moves_or_removes_a_result(queue: 
     for keys in [("a", "b"), ("b", "new")]:
         *jobs, last = queue.submit_many([*keyed(*keys), then])
         assert queue.get(last)["after"] == jobs
-
-
-def test_follow_up_group_loses_keys_that_would_reorder_its_results(queue: QueueDriver) -> None:
-    queue.submit_many(keyed("a", "b"))
-    items = [{**item, "args": [position]} for position, item in enumerate(keyed("b", "a"))]
-    assert complete_with(queue, *items, {"task": "total", "after": [0, 1]})["state"] == "succeeded"
-    [total] = jobs_of(queue, "total")
-    assert [queue.get(job)["args"] for job in total["after"]] == [[0], [1]]
 
 
 # Version 11

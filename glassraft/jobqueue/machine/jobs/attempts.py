@@ -270,7 +270,7 @@ def complete_jobs(store: Store, arguments: dict[str, Any]) -> dict[str, Any]:
             released_key = has_keys and unique_keys.release_key_of_completing_job(store, job)
             # Ignore the queue's size limit, since the completed job frees its slot only afterwards. A rejected
             # job would run again, and a full queue would never drain.
-            submitted = create_jobs(store, completion.submit, position, check_capacity=False, has_caller=False)
+            submitted = create_jobs(store, completion.submit, position, check_capacity=False, parent=job.id)
             position += len(completion.submit)
             if isinstance(submitted, Rejection):
                 if released_key:
@@ -499,5 +499,5 @@ def submit_on_dead_callback_job(store: Store, job: Job) -> str:
     item: SubmittedJobSpec = json.loads(job.on_dead)
     task_args = item.get("args", "[]")[1:]
     item["args"] = f'["{ids.format_job_id(job.id)}"' + ("]" if task_args == "]" else f",{task_args}")
-    response = create_jobs(store, [item], store.reserve_id_slot_for_callback_job(), has_caller=False)
+    response = create_jobs(store, [item], store.reserve_id_slot_for_callback_job(), parent=job.id)
     return f"{item['task']} was not submitted: {response.message}" if isinstance(response, Rejection) else ""

@@ -21,6 +21,10 @@ KEY_OPTIONS: Final = ("key", "unique_for_ms", "on_conflict", "max_wait_ms")
 OTHER_TASK: Final = ", whose task is {!r}: include the task's name in the key"
 OTHER_PARTITION: Final = ", which has another partition: include the partition's name in the key"
 OTHER_BATCH: Final = ", which is not in batch {!r}: include the batch's name in the key"
+DELETED_BATCH: Final = (
+    ", whose batch no longer exists, so batch {!r} would lack this job: use another key to run the job again, or omit "
+    "the batch"
+)
 LACKS_DEPENDENCY: Final = (
     ", which lacks a dependency of this job: use another key or, to repeat a workflow, give each step its own key "
     "and a unique_for that outlasts the workflow"
@@ -29,19 +33,20 @@ REORDERS_RESULTS: Final = (
     ", so a later step would get its results in another order: submit that step separately, with the jobs' IDs in "
     "after, and look up its results by ID"
 )
-"""These five continue the error message for a held key."""
+"""These six continue the error message for a held key."""
 
 
 class KeyResolution:
     """The job that stands for each item of a command. Within the command, the first item with a key holds it.
 
-    Without a caller, an item loses its key instead of being rejected, unless it asks to refuse a true duplicate.
+    `parent` is the job whose end submits the items, as follow-up or `on_dead` jobs. Such an item loses a key that
+    another task or partition holds, because it cannot be that job's duplicate and nobody could react to a rejection.
     """
 
-    def __init__(self, store: Store, items: Sequence[dict[str, Any]], first_id: int, *, has_caller: bool) -> None:
+    def __init__(self, store: Store, items: Sequence[dict[str, Any]], first_id: int, parent: int | None) -> None:
         self._store = store
         self._first_id = first_id
-        self._has_caller = has_caller
+        self._parent = parent
         self._compares_holders = store.is_version_at_least(STATE_MACHINE_V12)
         self._holders: dict[tuple[str, str], int] = {}
         self._batch_ids: dict[str, int | None] = {}
@@ -80,13 +85,13 @@ class KeyResolution:
         elif item.get("on_conflict") == "refuse" or self._replaces_other_task_before_version_12(item, holder):
             self._conflicts[position] = ""
         elif details and (reason := self._describe_other_workflow(item, details)):
-            self._reject_or_drop_key(position, reason)
+            self._conflicts[position] = reason
         elif is_debounced(item) and not self._is_new(holder) and not find_replaceable_job(self._store, holder, item):
             self.superseded[position] = holder
             self.job_ids[position] = self._first_id + position
 
     def _reject_or_drop_key(self, position: int, reason: str) -> None:
-        if self._has_caller:
+        if self._parent is None:
             self._conflicts[position] = reason
         else:
             self.items[position] = {
@@ -105,7 +110,9 @@ class KeyResolution:
             invalid.append((position, f"the key {key!r} of queue {queue!r} is held by {name}{reason}"))
         first = invalid[0][0]
         detail = {"key": self.items[first]["key"], "holder": ids.format_job_id(self.job_ids[first])}
-        return reject_command("key_held", self.items, invalid, detail)
+        # A worker retries its job after `key_held`, which would repeat the job's work for an invalid follow-up job.
+        is_invalid_follow_up = self._parent is not None and any(self._conflicts.values())
+        return reject_command("bad_argument" if is_invalid_follow_up else "key_held", self.items, invalid, detail)
 
     def _is_new(self, job_id: int) -> bool:
         """Return whether an item of this submission creates the job. Other jobs of its log entry may exist already."""
@@ -134,10 +141,13 @@ class KeyResolution:
         is_in_batch = "batch" not in item or (
             holder.batch is not None and self._find_batch_id(item["batch"]) in (holder.batch, None)
         )
-        has_dependencies = holder.after >= self._resolve_dependencies(item)
+        has_dependencies = holder.after >= self._resolve_dependencies(item) - {self._parent}  # The parent is ending.
         if self._store.rules.key_holder_is_in_workflow(is_in_batch=is_in_batch, has_dependencies=has_dependencies):
             return ""
-        return LACKS_DEPENDENCY if is_in_batch else OTHER_BATCH.format(item["batch"])
+        if is_in_batch:
+            return LACKS_DEPENDENCY
+        is_batch_deleted = holder.batch is not None and job_batches.find_by_id(self._store, holder.batch) is None
+        return (DELETED_BATCH if is_batch_deleted else OTHER_BATCH).format(item["batch"])
 
     def _replaces_other_task_before_version_12(self, item: Mapping[str, Any], holder: int) -> bool:
         if self._compares_holders or item.get("on_conflict") not in ("replace", "debounce"):
@@ -160,12 +170,8 @@ class KeyResolution:
     # The order of results
 
     def _keep_order_of_results(self) -> None:
-        """Reject the duplicates that would move or remove a result for a new job that depends on them.
-
-        Without a caller, all duplicates lose their keys, because a new job in place of one could move the others.
-        """
-        duplicates = list(filter(self._is_duplicate, range(len(self.items))))
-        if not duplicates:
+        """Reject the duplicates that would move or remove a result for a new job that depends on them."""
+        if not any(map(self._is_duplicate, range(len(self.items)))):
             return
         misplaced = {
             dependency
@@ -173,9 +179,7 @@ class KeyResolution:
             if "after" in item and not self._is_duplicate(position)
             for dependency in self._find_misplaced_dependencies(item["after"])
         }
-        for position in duplicates:
-            if position in misplaced or (misplaced and not self._has_caller):
-                self._reject_or_drop_key(position, REORDERS_RESULTS)
+        self._conflicts = dict.fromkeys(sorted(misplaced), REORDERS_RESULTS)
 
     def _find_misplaced_dependencies(self, after: Sequence[int | str]) -> list[int]:
         """Return the positions in `after` whose results would not follow those of existing jobs and earlier items.

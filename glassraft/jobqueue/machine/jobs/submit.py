@@ -61,12 +61,12 @@ def create_jobs(
     position: int = 0,
     *,
     check_capacity: bool = True,
-    has_caller: bool = True,
+    parent: int | None = None,
 ) -> dict[str, Any] | Rejection:
     """Create jobs and return their IDs or a rejection. The IDs start at `position` among the log entry's IDs.
 
-    If `check_capacity` is false, even a full queue accepts the jobs. `has_caller` is false for follow-up and `on_dead`
-    jobs, whose submitter can no longer react to a rejection. They lose a key that is held for other work.
+    If `check_capacity` is false, even a full queue accepts the jobs. `parent` is the job that submits them as its
+    follow-up or `on_dead` jobs, for which key_resolution.py has special rules.
     """
     first_id = store.new_job_id(position)
     if all(item.keys() <= FAST_PATH_JOB_OPTIONS for item in items):
@@ -76,11 +76,11 @@ def create_jobs(
             return rejection
         _insert_jobs(store, list(enumerate(items, start=first_id)), None, {})
         return {"jobs": list(map(ids.format_job_id, range(first_id, first_id + len(items))))}
-    return _create_keyed_or_workflow_jobs(store, items, first_id, check_capacity=check_capacity, has_caller=has_caller)
+    return _create_keyed_or_workflow_jobs(store, items, first_id, parent, check_capacity=check_capacity)
 
 
 def _create_keyed_or_workflow_jobs(
-    store: Store, items: Sequence[SubmittedJobSpec], first_id: int, *, check_capacity: bool, has_caller: bool
+    store: Store, items: Sequence[SubmittedJobSpec], first_id: int, parent: int | None, *, check_capacity: bool
 ) -> dict[str, Any] | Rejection:
     """Create jobs that may have deduplication keys, dependencies or a batch.
 
@@ -89,7 +89,7 @@ def _create_keyed_or_workflow_jobs(
     job_ids = list(range(first_id, first_id + len(items)))
     superseded: dict[int, int] = {}
     if any("key" in item for item in items):
-        keys = KeyResolution(store, items, first_id, has_caller=has_caller)
+        keys = KeyResolution(store, items, first_id, parent)
         rejection = keys.resolve()
         if rejection is not None:
             return rejection
