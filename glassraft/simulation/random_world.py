@@ -16,6 +16,7 @@ from glassraft.simulation.actors.map_callers import MapCallers
 from glassraft.simulation.actors.retrying_client_call import ClientCall
 from glassraft.simulation.actors.schedule_admin import JobScheduleAdmin
 from glassraft.simulation.actors.workers import Worker
+from glassraft.simulation.actors.workflow_retrier import WorkflowRetrier
 from glassraft.simulation.checks.client_history import ClientHistory
 from glassraft.simulation.faults.kinds import CrashNextElectedLeader, Fault
 from glassraft.simulation.faults.targeted.base import FaultScriptRunner
@@ -65,7 +66,7 @@ class RandomWorld(World):
             Client(self, f"c{number}", self.random_stream(f"c{number}"), concurrency, settings.client_interval_s)
             for number, concurrency in enumerate(settings.client_concurrency, 1)
         ]
-        self.admins: list[JobScheduleAdmin | JobAdmin | MapCallers | DiskWipeRecovery] = []
+        self.admins: list[JobScheduleAdmin | JobAdmin | MapCallers | WorkflowRetrier | DiskWipeRecovery] = []
         """The simulated administrators, which manage jobs, job schedules and the recovery of a wiped node."""
         if settings.max_schedules:
             self.admins.append(JobScheduleAdmin(self, self.random_stream("planner"), settings.max_schedules))
@@ -73,6 +74,8 @@ class RandomWorld(World):
             self.admins.append(JobAdmin(self, self.random_stream("steward")))
         if settings.named_maps:
             self.admins.append(MapCallers(self, self.random_stream("maps")))
+        if settings.workflow_retries:
+            self.admins.append(WorkflowRetrier(self, self.random_stream("retrier")))
         self._worker_counter = count(1)
         self.workers = [self._make_worker(slot) for slot in range(settings.workers)]
 

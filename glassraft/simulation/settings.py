@@ -58,6 +58,8 @@ class Settings:
     """Whether the run uses all queue operations, such as cancellations and dependencies, or only plain jobs."""
     named_maps: bool = False
     """Whether the workload includes named maps, which are interrupted and repeated."""
+    workflow_retries: bool = False
+    """Whether the workload includes workflows that an operator cancels and then retries."""
     prefetch: bool = False
     """Whether workers claim extra jobs ahead of their free slots, and follow the rules that bound the starts."""
     specialised_workers: bool = False

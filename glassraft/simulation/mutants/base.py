@@ -45,6 +45,8 @@ class MutantRunSettings:
     """Whether the workload uses all queue operations instead of plain jobs only."""
     named_maps: bool = False
     """Whether the workload includes named maps."""
+    workflow_retries: bool = False
+    """Whether the workload includes workflows that are cancelled and then retried."""
     client_loss: float | None = None
     """Probability that a message between a client and a node is lost."""
     blackout: bool = False

@@ -1,7 +1,7 @@
 """Mutants (deliberate bugs) that each violate a guarantee of the job queue.
 
 Each overrides part of `QueueRules` or `Store`. They affect cancellation, retries, purges, limits and dependencies,
-so they run with the mixed workload, which covers all queue operations.
+so most run with the mixed workload, which covers all queue operations.
 """
 
 import json
@@ -239,6 +239,8 @@ class LosesUniqueKeyOnManualRetry(Store):
 
 # Dependencies and retention
 
+WORKFLOW_RETRY_RUN_SETTINGS: Final = MutantRunSettings(workflow_retries=True)
+
 
 @register_mutant(
     GUARANTEES_DOC_PAGE, "A job waits for its dependencies", MIXED_WORKLOAD_RUN_SETTINGS, name="first-end-is-enough"
@@ -261,7 +263,7 @@ class RunsJobDespiteFailedDependency(QueueRules):
 
 
 @register_mutant(
-    GUARANTEES_DOC_PAGE, "A job waits for its dependencies", MIXED_WORKLOAD_RUN_SETTINGS, name="filter-skips-a-step"
+    GUARANTEES_DOC_PAGE, "A job waits for its dependencies", WORKFLOW_RETRY_RUN_SETTINGS, name="filter-skips-a-step"
 )
 class FilterOverridesFailedDependency(QueueRules):
     """Mutant whose retry by filter starts a job even though one of its dependencies is dead or cancelled."""
@@ -271,7 +273,7 @@ class FilterOverridesFailedDependency(QueueRules):
 
 
 @register_mutant(
-    GUARANTEES_DOC_PAGE, "No job is restored after its deadline", MIXED_WORKLOAD_RUN_SETTINGS, name="restored-too-late"
+    GUARANTEES_DOC_PAGE, "No job is restored after its deadline", WORKFLOW_RETRY_RUN_SETTINGS, name="restored-too-late"
 )
 class RestoresJobAfterItsDeadline(QueueRules):
     """Mutant that restores a cancelled dependent whose deadline has passed, and drops that deadline."""

@@ -51,6 +51,7 @@ def settings_for_mutant(rule: BrokenRule, seed: int) -> Settings:
         max_schedules=conditions.schedule_count,
         mixed_workload=conditions.mixed_workload,
         named_maps=conditions.named_maps,
+        workflow_retries=conditions.workflow_retries,
         client_loss_rate=loss,
         bounds=conditions.constant_overrides,
     )
