@@ -148,6 +148,8 @@ def test_broken_worker_rule_exceeds_bound(monkeypatch: pytest.MonkeyPatch, rule:
 @pytest.mark.usefixtures("frequent_crashes")
 def test_long_poll_that_records_starts_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:
     encode = commands.check_claim_jobs_command
-    monkeypatch.setattr(commands, "check_claim_jobs_command", lambda *arguments, start: encode(*arguments, start=True))
+    monkeypatch.setattr(
+        commands, "check_claim_jobs_command", lambda *args, start, **rest: encode(*args, start=True, **rest)
+    )
     # Few seeds abandon a long poll. Starting at one that does only saves time.
     assert first_violated_property(first_seed=42) == "An abandoned long poll costs no attempt"
