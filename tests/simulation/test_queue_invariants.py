@@ -277,7 +277,9 @@ def test_model_agrees_about_follow_up_jobs_whose_keys_are_held() -> None:
 
 
 def test_every_queue_mutant_has_script() -> None:
-    queue_mutants = {name for name, rule in MUTANTS.items() if rule.conditions.mixed_workload}
+    queue_mutants = {
+        name for name, rule in MUTANTS.items() if rule.conditions.mixed_workload or rule.conditions.workflow_retries
+    }
     assert queue_mutants == {story.rule for story in SCRIPTS}
 
 
