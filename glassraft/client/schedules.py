@@ -19,6 +19,7 @@ from glassraft.tasks.job_specs import (
     job_to_wire,
     time_option_to_ms,
 )
+from glassraft.util.multi_value_mappings import to_plain_dict
 
 if TYPE_CHECKING:
     from glassraft.tasks.registry import Submittable
@@ -72,6 +73,8 @@ def _schedule_to_wire(
         args = listed_args
     if not isinstance(args, list | tuple):
         raise BadArgument(f"args must be a list, not {short_repr(args)}")
+    if isinstance(kwargs, Mapping):
+        kwargs = to_plain_dict(kwargs)
     keywords = {"kwargs": kwargs, **options} if isinstance(task, str) else kwargs or {}
     spec = build_job_spec(task, args, keywords)
     job = job_to_wire(spec if isinstance(task, str) else {**spec, **options})

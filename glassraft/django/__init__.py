@@ -7,7 +7,7 @@ This package is a Django app. It needs the `django` extra, and docs/how-to/djang
 - registration.py and attempts.py: how a Django task is found and registered, and how a worker runs it.
 - deferred.py: how a submission waits for the caller's transactions. commit_callbacks.py notices every commit,
   commit.py submits its jobs, and error_log.py reports those that are lost.
-- results.py: the conversion of a job to a `TaskResult`.
+- results.py: the conversion of a job to a `TaskResult`. json_values.py converts arguments and return values.
 - clients.py: how a process finds the project's cluster.
 - transactions.py, apps.py and dashboard.py: `submit_on_commit`, the system checks and the dashboard's view.
 

@@ -10,6 +10,7 @@ from typing import Any, Final
 from django.utils import timezone
 
 from glassraft.django import results, tasks_api
+from glassraft.django.json_values import to_json_value
 from glassraft.django.retry_prediction import will_run_again
 from glassraft.errors import BadArgument, GlassraftError
 from glassraft.jobqueue.validators import DEFAULT_COMMAND_SIZE_LIMITS, SizeLimits, check_payload_size, encode_payload
@@ -78,7 +79,7 @@ class Attempt:
         if isinstance(value, Snooze | Cancel | GiveUp):
             raise value
         try:
-            value = json.loads(json.dumps(tasks_api.normalize_json(value)))  # Keys become strings, as in a JSONField.
+            value = json.loads(json.dumps(to_json_value(value)))  # Keys become strings, as in a JSONField.
             self._check_result_size(encode_payload(value, "result"))  # Django's check allows NaN and any size.
         except (TypeError, ValueError, BadArgument) as error:
             raise InvalidReturnValue(f"the task's return value cannot be stored: {error}") from None

@@ -11,6 +11,7 @@ from django.core import checks
 from glassraft.client.client import JobQueue
 from glassraft.django import deferred, registration, results, tasks_api
 from glassraft.django.clients import client_for
+from glassraft.django.json_values import to_json_value
 from glassraft.django.options import BackendOptions, TaskWithOptions, stored_options, task_name
 from glassraft.django.registration import discover_tasks
 from glassraft.errors import BadArgument
@@ -23,6 +24,7 @@ from glassraft.tasks.job_handle import Job
 from glassraft.tasks.job_specs import job_to_wire, merge_shared_options
 from glassraft.tasks.options import check_options
 from glassraft.tasks.registry import TASKS
+from glassraft.util.multi_value_mappings import LostValues
 
 
 class Backend(tasks_api.BaseTaskBackend):
@@ -169,8 +171,10 @@ def _check_before_commit(spec: Mapping[str, Any], queue: JobQueue) -> None:
 
 def _normalise_argument(task: str, parameter: str | int, value: Any) -> Any:
     try:
-        value = tasks_api.normalize_json(value)
+        value = to_json_value(value)
         encode_in_order(value)  # Django's check allows integer keys and NaN.
+    except LostValues as error:
+        raise TypeError(f"task {task}, argument {parameter}: {error}") from None
     except (TypeError, ValueError, BadArgument) as error:
         message = f"task {task}, argument {parameter}: {error}; pass a JSON value, such as a primary key or a string"
         raise TypeError(message) from None

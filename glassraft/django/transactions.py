@@ -11,6 +11,7 @@ from glassraft.django import tasks_api
 from glassraft.django.backend import Backend
 from glassraft.django.commit import Commit
 from glassraft.django.commit_callbacks import make_commit_callback
+from glassraft.django.json_values import to_json_value
 from glassraft.django.options import task_name
 from glassraft.tasks.argument_copies import copy_job_spec
 from glassraft.tasks.default_queue import default_queue
@@ -41,7 +42,7 @@ def submit_on_commit(task: Any, /, *args: Any, **kwargs: Any) -> None:
         if isinstance(backend := task.get_backend(), Backend):
             encode_job_as_json(backend.build_job_spec(task, args, kwargs))
             queue = backend.queue
-        json_args, json_kwargs = tasks_api.normalize_json([args, kwargs])
+        json_args, json_kwargs = to_json_value([args, kwargs])
         _submit_after_commit(task_name(task), queue, lambda: task.enqueue(*json_args, **json_kwargs))
     else:
         spec = copy_job_spec(build_job_spec(task, args, kwargs))

@@ -13,6 +13,7 @@ from typing import Any
 
 from glassraft.errors import BadArgument
 from glassraft.util.json_encoder import make_encoder
+from glassraft.util.multi_value_mappings import LostValues, reject_lost_values
 
 MAX_NESTING = 100
 """Maximum nesting depth of a JSON value, low enough for every node to parse it without a stack overflow."""
@@ -32,7 +33,8 @@ def canonical(value: Any, max_nesting: int = MAX_NESTING) -> str:
         max_nesting: Maximum nesting depth.
 
     Raises:
-        BadArgument: The value contains another type, NaN or an infinity, or is nested too deeply.
+        BadArgument: The value contains another type, NaN, an infinity or a dictionary that would lose values, or is
+            nested too deeply.
     """
     return _encode_and_validate(encode_json_without_validation, value, max_nesting)
 
@@ -65,11 +67,11 @@ def _encode_and_validate(encode: Callable[[Any], str], value: Any, max_nesting: 
         raise BadArgument(f"nested deeper than {max_nesting} levels") from None
     except (TypeError, ValueError) as error:
         with suppress(RecursionError):
-            _check_string_keys(value)  # gives a clearer message than the error from sorting mixed keys
+            _check_dictionaries(value)  # gives a clearer message than the error from sorting mixed keys
         raise BadArgument(f"not a JSON value: {error}") from None
     _check_nesting_depth(text, max_nesting)
     if "{" in text:
-        _check_string_keys(value)
+        _check_dictionaries(value)
     return text
 
 
@@ -95,18 +97,34 @@ _decode_json = json.JSONDecoder(parse_constant=_reject_nan_or_infinity).decode
 _SCALAR_TYPES = frozenset((str, int, float, bool, type(None)))
 
 
-def _check_string_keys(value: Any) -> None:
-    """Reject non-string dict keys, because `json` would encode the keys 1 and "1" identically."""
+def _check_dictionaries(value: Any) -> None:
+    """Reject nested dictionaries that `json` changes silently. For example, it encodes the keys 1 and "1" alike."""
     if isinstance(value, dict):
+        if type(value) is not dict and issubclass(type(value), dict):  # A proxy for a dictionary is no subclass.
+            _check_dict_subclass(value)
         for key, inner in value.items():
             if not isinstance(key, str):
                 raise BadArgument(f"not a JSON value: the key {key!r} is not a string")
             if type(inner) not in _SCALAR_TYPES:
-                _check_string_keys(inner)
-    elif isinstance(value, list | tuple):
+                _check_dictionaries(inner)
+    elif isinstance(value, (list, tuple)):
         for inner in value:
             if type(inner) not in _SCALAR_TYPES:
-                _check_string_keys(inner)
+                _check_dictionaries(inner)
+
+
+def _check_dict_subclass(value: dict[Any, Any]) -> None:
+    """Reject a dictionary whose JSON lacks some of its values.
+
+    `json` writes `{}` without calling `items` if the underlying `dict` is empty, as in Flask's `request.values`.
+    """
+    is_written_as_empty = dict.__len__(value) == 0  # Read this first: a lazy dictionary fills itself when it is used.
+    reject_lost_values(value)
+    if is_written_as_empty and (len(value) > 0 or list(value.items())):
+        raise LostValues(
+            f"the {type(value).__name__} loads its items lazily or from other objects, and would arrive empty; "
+            "pass dict(value.items()) instead"
+        )
 
 
 def _has_more_opening_brackets_than(text: str, count: int) -> bool:

@@ -150,7 +150,7 @@ def encode_payload_any_size(value: Any, label: str) -> str:
     try:
         return encode_in_order(value, MAX_PAYLOAD_NESTING)
     except BadArgument as error:
-        raise BadArgument(f"{label}: {error}") from None
+        raise type(error)(f"{label}: {error}") from None
 
 
 def check_payload_size(text: str, label: str, limits: SizeLimits) -> None:

@@ -33,6 +33,7 @@ from glassraft.tasks.outcomes import Cancel, GiveUp, JobTimedOut, Snooze
 from glassraft.tasks.portable_specs import make_portable
 from glassraft.tasks.registry import TASKS, Task
 from glassraft.tasks.typed_calls import suggest_typed_task
+from glassraft.util.multi_value_mappings import LostValues
 
 LOGGER: Final = logging.getLogger("glassraft.worker")
 
@@ -217,7 +218,7 @@ def _outcome_from_result(task: Task[..., Any], job: CurrentJob, result: Any) -> 
     try:
         encoded = encode_payload(task.encode_result(result), "result")
     except BadArgument as error:
-        remedy = "" if task.is_typed or isinstance(error, TooLarge) else suggest_typed_task(result)
+        remedy = "" if task.is_typed or isinstance(error, TooLarge | LostValues) else suggest_typed_task(result)
         raise _InvalidResultError(f"{job.task} returned a result that cannot be stored: {error}{remedy}") from None
     return AttemptOutcome(True, encoded, submit=current_job_context.get_follow_up_jobs(job))
 

@@ -4,8 +4,10 @@ import json
 import os
 import pickle
 import sys
+from collections import UserDict, deque
 from contextlib import suppress
 from datetime import datetime, timedelta
+from functools import partial
 from io import StringIO
 from pathlib import Path
 from unittest import mock, skipIf
@@ -15,6 +17,7 @@ import pytest
 from django.core import checks
 from django.core.management import CommandError, call_command
 from django.db import transaction
+from django.http import QueryDict
 from django.test import TestCase, override_settings
 from django.utils import timezone
 from shop import tasks
@@ -88,6 +91,29 @@ class Results(QueueTestCase):
 
     def test_keys_of_a_return_value_become_strings(self):
         assert self.finished(tasks.return_by_name.enqueue("integer key")).return_value == {"1": "one"}
+
+    def test_form_with_one_value_per_key_arrives(self):
+        result = tasks.echo_async.enqueue({"forms": (QueryDict("to=ann&subject=news"),), b"raw": b"text"})
+        assert self.finished(result).return_value == [{"forms": [{"to": "ann", "subject": "news"}], "raw": "text"}]
+
+    def test_argument_that_would_lose_values_is_rejected(self):
+        form = QueryDict("to=ann&to=bob")
+        for value, message in (
+            (form, r"argument 1: the QueryDict has several values for the key 'to'.* to keep one$"),
+            (deque([UserDict(form=form)]), "several values"),
+            ({"to": 1, b"to": 2}, "same string"),
+        ):
+            for submit in (tasks.echo_async.enqueue, partial(submit_on_commit, tasks.echo_async)):
+                with self.subTest(message), pytest.raises(TypeError, match=message):
+                    submit(value)
+        with pytest.raises(BadArgument, match="several values"):
+            submit_on_commit(tasks.native, form)
+        assert not self.queue.list()["jobs"]
+
+    def test_return_value_that_would_lose_values_fails_the_job(self):
+        for name, message in (("form", "several values for the key 'to'"), ("colliding keys", "same string")):
+            [error] = self.finished(tasks.return_by_name.enqueue(name)).errors
+            assert message in error.traceback
 
     def test_interrupted_job_has_failed_without_an_exception_class(self):
         result = tasks.add.enqueue(1, 2)

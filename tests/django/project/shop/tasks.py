@@ -6,6 +6,7 @@ import json
 import threading
 
 import django
+from django.http import QueryDict
 
 import glassraft
 from glassraft.django.options import TaskWithOptions
@@ -62,7 +63,14 @@ def give_up():
 
 @task_with_job_options(max_attempts=3)
 def return_by_name(name):
-    return {"model": Order(), "integer key": {1: "one"}, "nan": float("nan"), "too large": "x" * 2**20}[name]
+    return {
+        "model": Order(),
+        "integer key": {1: "one"},
+        "nan": float("nan"),
+        "too large": "x" * 2**20,
+        "form": [QueryDict("to=ann&to=bob")],
+        "colliding keys": {1: "number", "1": "text"},
+    }[name]
 
 
 @task(takes_context=True)
