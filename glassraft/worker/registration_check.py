@@ -21,6 +21,11 @@ class RegistrationMismatch(BadArgument):
 def check_tasks_are_registered(tasks: Mapping[str, Task[..., Any]]) -> None:
     """Raise `BadArgument` if the jobs with a task's name would not run that task's function."""
     for name, task in tasks.items():
+        if not isinstance(task, Task):
+            raise BadArgument(
+                f"Worker(tasks=...) needs a task that @task returned for {name!r}, not a {type(task).__name__} object: "
+                "pass the task itself, and set job options in @task(...) or when you submit a job"
+            )
         registered = TASKS.get(name)
         if registered is None or not _have_same_function(task, registered):
             raise BadArgument(

@@ -1,5 +1,7 @@
 """Tests of calls of `Worker` that cannot do what their caller expects."""
 
+from typing import Any
+
 import pytest
 
 from glassraft import BadArgument, JobQueue, Worker
@@ -21,3 +23,9 @@ def test_second_run_is_rejected(monkeypatch: pytest.MonkeyPatch) -> None:
 def test_task_under_another_name_is_rejected(name: str) -> None:
     with JobQueue.embedded() as queue, pytest.raises(BadArgument, match=f"jobs of '{name}' would not run"):
         Worker(queue, {name: sums_below})
+
+
+@pytest.mark.parametrize("value", [plus.options(queue="mail"), plus.function], ids=["options", "function"])
+def test_value_that_is_not_a_task_is_rejected(value: Any) -> None:
+    with JobQueue.embedded() as queue, pytest.raises(BadArgument, match="pass the task itself"):
+        Worker(queue, {plus.name: value})
