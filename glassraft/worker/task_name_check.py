@@ -83,7 +83,7 @@ class TaskNameCheck:
 def _describe_conflict(conflict: Mapping[str, str]) -> str:
     return (
         "this worker has the task {task!r} from the module {module}, but worker {worker} serves the queue {queue!r} "
-        "with one from {other_module}, and meanwhile the jobs of both run the function in {other_module}: rename one "
+        "with one from {other_module}, so the jobs of both tasks run the function in {other_module}: rename one "
         "with @task(name=...), or give the workers separate queues. If the task has only moved, keep its name with "
         "@task(name={task!r}), or stop the other worker first; one that was killed counts for 15 s"
     ).format_map(conflict)

@@ -106,7 +106,9 @@ def report_other_worker(queue: JobQueue, age_s: float = 0.0) -> Any:
 def test_worker_claims_nothing_until_the_other_one_has_exited(queue: JobQueue) -> None:
     job = queue.submit(plus, 1, 2)
     report_other_worker(queue)
-    with pytest.raises(BadArgument, match=r"module tests\.support\.library_tasks.* meanwhile .* in elsewhere"):
+    with pytest.raises(
+        BadArgument, match=r"module tests\.support\.library_tasks.* jobs of both tasks run .* in elsewhere"
+    ):
         make_worker(queue).run()
     assert len(job.refresh()["history"]) == 1
     queue.tell_end("other", "1")

@@ -40,7 +40,7 @@ class KeyResolution:
     """The job that stands for each item of a command. Within the command, the first item with a key holds it.
 
     `parent` is the job whose end submits the items, as follow-up or `on_dead` jobs. Such an item loses a key that
-    another task or partition holds, because it cannot be that job's duplicate and nobody could react to a rejection.
+    another task or partition holds, because it cannot be that job's duplicate and no client would see a rejection.
     """
 
     def __init__(self, store: Store, items: Sequence[dict[str, Any]], first_id: int, parent: int | None) -> None:
