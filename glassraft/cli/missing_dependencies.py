@@ -1,12 +1,12 @@
 """The check for exported jobs whose copies would lack a dependency, and so must not be submitted by `submit --from`."""
 
 from collections.abc import Sequence
-from functools import cache
+from functools import cache, partial
 
 from glassraft.cli.job_file import JobLine
 from glassraft.cli.submit_resume_journal import REJECTED
 from glassraft.client.client import JobQueue
-from glassraft.rpc.xmlrpc_faults import Fault
+from glassraft.rpc.xmlrpc_faults import call_unless_not_found
 
 
 def find_jobs_to_reject(queue: JobQueue, lines: Sequence[JobLine], ids: Sequence[str]) -> dict[int, str]:
@@ -18,12 +18,12 @@ def find_jobs_to_reject(queue: JobQueue, lines: Sequence[JobLine], ids: Sequence
 
     @cache
     def describe_problem(dependency: str) -> str:
-        if _has_job(queue, dependency):
+        if call_unless_not_found(partial(queue.get, dependency)) is not None:
             return ""
-        batch = _find_batch_name(queue, dependency)
+        batch = call_unless_not_found(partial(queue.get_batch, dependency))
         if batch is None:
             return f"this cluster lacks its dependency {dependency}"
-        if batch in failed_batches:
+        if batch["name"] in failed_batches:
             return f"it depends on batch {dependency}, and would not wait for the copies of that batch's failed jobs"
         return ""
 
@@ -52,22 +52,3 @@ def format_rejections(name: str, lines: Sequence[JobLine], reasons: dict[int, st
         'a new file, and change those keys or remove those dependencies from "after"; the jobs then lack their results'
     )
     return "\n".join([*(f"{name}:{number}: not submitted: {reason}" for number, reason in numbered), remedy])
-
-
-def _has_job(queue: JobQueue, id: str) -> bool:
-    try:
-        queue.get(id)
-    except Fault as fault:
-        if fault.name != "not_found":
-            raise
-        return False
-    return True
-
-
-def _find_batch_name(queue: JobQueue, id: str) -> str | None:
-    try:
-        return queue.get_batch(id)["name"]
-    except Fault as fault:
-        if fault.name != "not_found":
-            raise
-        return None

@@ -1,4 +1,4 @@
-"""Paging through the jobs that match a filter, for the command line and the dashboard."""
+"""Paging through the jobs that match a filter."""
 
 import time
 from collections.abc import Callable, Iterator

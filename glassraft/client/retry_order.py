@@ -10,6 +10,7 @@ from graphlib import CycleError, TopologicalSorter
 from typing import TYPE_CHECKING
 
 from glassraft.api_types import JobDetails
+from glassraft.client.job_search import iter_pages
 from glassraft.errors import BadArgument
 from glassraft.jobqueue.ids import parse_job_id
 from glassraft.jobqueue.states import CANCELLED, DEAD
@@ -58,12 +59,8 @@ def _iter_failed_batches(queue: "JobQueue") -> Iterator[tuple[str, int]]:
 
 
 def _iter_jobs_newer_than(queue: "JobQueue", state: str, oldest_id: int) -> Iterator[JobDetails]:
-    cursor = ""
-    while True:
-        page = queue.list(state=state, full=True, limit=1_000, after=cursor)
+    for page in iter_pages(lambda cursor: queue.list(state=state, full=True, limit=1_000, after=cursor)):
         for job in page["jobs"]:
             if parse_job_id(job["id"]) < oldest_id:
                 return
             yield job
-        if not (cursor := page["next"]):
-            return

@@ -10,10 +10,9 @@ from glassraft.cli.format import queues
 from glassraft.cli.format.jobs import format_obstacles
 from glassraft.cli.format.output import print_as_json_or_text
 from glassraft.cli.options import CommandRegistry
-from glassraft.client.client import JobQueue
 from glassraft.errors import BadArgument
 from glassraft.jobqueue.time_parsing import parse_duration
-from glassraft.rpc.xmlrpc_faults import Fault
+from glassraft.rpc.xmlrpc_faults import call_unless_not_found
 
 NO_LIMIT_KEYWORD: Final = "none"
 
@@ -131,22 +130,12 @@ def _drop_queue_command(options: argparse.Namespace) -> None:
 
 def _update_queue_settings(options: argparse.Namespace, **changes: Any) -> int:
     with args.open_queue(options) as queue:
-        is_new = not _queue_exists(queue, options.name)
+        is_new = call_unless_not_found(partial(queue.get_queue, options.name)) is None
         settings = queue.set_queue(options.name, **changes)
     print_as_json_or_text(options, settings, queues.format_queue_settings)
     if is_new:  # after a typo, the user would otherwise believe that the intended queue is paused
         print(f"queue {options.name!r} did not exist and has been created", file=sys.stderr)
     return 0
-
-
-def _queue_exists(queue: JobQueue, name: str) -> bool:
-    try:
-        queue.get_queue(name)
-    except Fault as fault:
-        if fault.name != "not_found":
-            raise
-        return False
-    return True
 
 
 def _parse_max_running_jobs(text: str) -> int:

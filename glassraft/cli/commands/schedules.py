@@ -1,7 +1,8 @@
 """The `schedules` command, which adds, lists, shows, drops and manually runs the schedules of periodic jobs."""
 
 import argparse
-from typing import TYPE_CHECKING, Any, Final
+from functools import partial
+from typing import Any, Final
 
 from glassraft.cli import exit_codes
 from glassraft.cli import options as args
@@ -13,11 +14,7 @@ from glassraft.cli.options import CommandRegistry, parse_duration
 from glassraft.cli.task_call_parsing import add_task_call_arguments, parse_task_call, warn_about_unknown_tasks
 from glassraft.jobqueue.commands.job_options import DEBOUNCE_POLICY, DEFAULT_QUEUE, JOB_OPTIONS_BY_NAME
 from glassraft.jobqueue.commands.schedule_options import MISSED_RUN_POLICIES, OVERLAPPING_RUN_POLICIES, UTC_ZONE
-from glassraft.rpc.xmlrpc_faults import Fault
-
-if TYPE_CHECKING:
-    from glassraft.api_types import ScheduleDetails
-    from glassraft.client.client import JobQueue
+from glassraft.rpc.xmlrpc_faults import call_unless_not_found
 
 _JOB_OPTIONS: Final = ("queue", "priority", "start_within", "retention", "timeout", "max_attempts", "key")
 _SCHEDULE_OPTIONS: Final = ("every", "cron", "zone", "overlap", "catch_up", *_JOB_OPTIONS, "on_conflict")
@@ -68,7 +65,7 @@ def _add_schedule_command(options: argparse.Namespace) -> None:
     warn_about_unknown_tasks([options.task])
     schedule_options = specified_job_options(options, _SCHEDULE_OPTIONS)
     with args.open_queue(options) as queue:
-        replaced = _find_schedule(queue, options.name)
+        replaced = call_unless_not_found(partial(queue.schedules.get, options.name))
         response = queue.schedules.set(
             options.name, options.task, args=arguments, kwargs=kwargs or None, **schedule_options
         )
@@ -78,15 +75,6 @@ def _add_schedule_command(options: argparse.Namespace) -> None:
     if replaced is not None:
         reply["replaced"] = {key: value for key, value in replaced.items() if key != "history"}
     print_as_json_or_text(options, reply, schedules.format_saved_confirmation)
-
-
-def _find_schedule(queue: "JobQueue", name: str) -> "ScheduleDetails | None":
-    try:
-        return queue.schedules.get(name)
-    except Fault as fault:
-        if fault.name != "not_found":
-            raise
-        return None
 
 
 def _list_schedules_command(options: argparse.Namespace) -> None:
