@@ -19,6 +19,7 @@ _UNIT_ALIASES: Final = {
 }
 _UNIT_BY_NAME: Final = {name: unit for unit, names in _UNIT_ALIASES.items() for name in (unit, *names)}
 _NUMBER_WITH_UNIT_RE: Final = re.compile(r"(?<!\d)(\d+(?:\.\d+)?)\s*([a-z]+)\s*")
+_CAPITAL_M_RE: Final = re.compile(r"[\d\s]M(?![A-Za-z])")
 _NUMBER_RE: Final = re.compile(r"\d+(?:\.\d+)?")
 _DATE_RE: Final = re.compile(r"(\d{4})-(\d{1,2})-(\d{1,2})(?:(?:\s*T\s*|\s+)(\d{1,2}):(\d\d.*))?")
 _TIME_WITH_SECONDS_RE: Final = re.compile(r"\d:\d\d:\d\d|\D\d{6}")
@@ -69,6 +70,11 @@ def parse_duration(text: str) -> float:
     ):
         raise BadArgument(
             f"a duration must be a number of seconds or a value such as 10m, 1h30m or 7d, not {short_repr(text)}"
+        )
+    if _CAPITAL_M_RE.search(text):
+        raise BadArgument(
+            f"the duration {short_repr(text)} is ambiguous, because M could mean months or minutes: write m for "
+            "minutes, or days such as 30d"
         )
     return sum(float(number) * _SECONDS_PER_UNIT[_UNIT_BY_NAME[unit]] for number, unit in parts)
 

@@ -85,6 +85,7 @@ def test_queue_is_shown_and_can_be_dropped_only_if_empty(queues: Run, queue: Job
         (["limit", "q", "--default"], "--default applies to one partition"),
         (["limit", "q", "--partition", "ada", "--default", "--rate", "1/1"], "--default removes the partition's own"),
         (["limit", "q", "--partition-rate", "fast"], "a rate limit must be STARTS/SECONDS"),
+        (["limit", "q", "--rate", "100/1M"], "the duration '1M' is ambiguous"),
         (["limit", "q", "--partition", "ada", "--partition-max-running", "50"], "--partition cannot be combined"),
         (["limit", "q", "--partition", "ada", "--fair", "off"], "--partition cannot be combined with"),
     ],

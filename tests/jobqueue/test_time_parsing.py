@@ -42,6 +42,7 @@ def zone(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> Ite
         ("5 minutes", 300),
         ("1 hour 30 min", 1.5 * HOUR_S),
         (" 2 Days ", 48 * HOUR_S),
+        ("1H 5 Min 500MS", HOUR_S + 300.5),
     ],
 )
 def test_valid_duration_is_parsed_identically_everywhere(text: str, seconds: float) -> None:
@@ -65,6 +66,16 @@ def test_invalid_duration_is_rejected(text: str) -> None:
         options.parse_duration(text)
     with pytest.raises(BadArgument, match="delay: a duration must be a number of seconds or a value such as 10m"):
         job_to_wire({"delay": text})
+
+
+@pytest.mark.parametrize("text", ["1M", "6 M", "1M15s", "1H30M"])
+def test_capital_m_is_rejected_as_ambiguous(text: str) -> None:
+    with pytest.raises(argparse.ArgumentTypeError, match="months or minutes"):
+        options.parse_duration(text)
+    with pytest.raises(BadArgument, match=r"delay: .* months or minutes"):
+        job_to_wire({"delay": text})
+    with pytest.raises(BadArgument, match="months or minutes"):
+        queue_settings_to_wire({"rate": (5, text)})
 
 
 @pytest.mark.parametrize(

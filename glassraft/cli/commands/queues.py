@@ -146,9 +146,6 @@ def _parse_max_running_jobs(text: str) -> int:
 
 def _parse_rate_limit(text: str) -> tuple[int, float]:
     starts, _, per_s = text.partition("/")
-    try:
-        return int(starts), parse_duration(per_s)
-    except (ValueError, BadArgument):
-        raise BadArgument(
-            f"a rate limit must be STARTS/SECONDS, such as 100/60, or {NO_LIMIT_KEYWORD}, not {text!r}"
-        ) from None
+    if not starts.strip().isdecimal() or not per_s:
+        raise BadArgument(f"a rate limit must be STARTS/SECONDS, such as 100/60, or {NO_LIMIT_KEYWORD}, not {text!r}")
+    return int(starts), parse_duration(per_s)
