@@ -1,13 +1,15 @@
 """Conversion of command-line strings to task arguments, guided by the task's signature.
 
-If the signature gives no type, a string is parsed as JSON, unless the value would be serialized differently:
-1.10, 1e5 and 007 remain strings.
+If the signature gives no type, a string is parsed as JSON, and is text if that fails. A number or a boolean that JSON
+would write differently, such as 1.10, 1e5 or False, could be meant as text, so it is rejected. Codes such as 007 are
+text.
 """
 
 import enum
 import inspect
 import json
 import re
+import sys
 import types
 import typing
 from collections.abc import Callable, Iterator, Sequence
@@ -25,6 +27,11 @@ _JSON_ARRAY_OR_OBJECT_TYPE: Final = object
 _ALL_JSON_TYPES: Final[frozenset[type]] = frozenset((*_SCALAR_TYPES, _JSON_ARRAY_OR_OBJECT_TYPE))
 _LABELLED_TEXT_RE: Final = re.compile(r"\s*\[[^\W\d][\w -]*\]:?\s*\w")
 """The start of text such as "[URGENT] call", which is not a mistyped list."""
+_JSON_START_RE: Final = re.compile(r'\s*(?:[-0-9\[{"]|true|false|null)')
+_INTEGER_RE: Final = re.compile(r"[-+]?[0-9]+")
+_NUMBER_RE: Final = re.compile(r"[-+]?([0-9]+(\.[0-9]+)?|\.[0-9]+)([eE][-+]?[0-9]+)?")
+CODE_RE: Final = re.compile(r"0[0-9].*|\+[0-9 ]{7,}|[0-9]+(\.[0-9]+){3}")
+"""Digits that are not a quantity: those with a leading zero, a telephone number or an IP address."""
 
 JsonTypes = frozenset[type]
 """The set of JSON types that a parameter accepts."""
@@ -36,7 +43,7 @@ def parse_task_arguments(strings: Sequence[str], function: Callable[..., Any] | 
     Raise `BadArgument` if a string does not match its parameter's type.
     """
     parameters = chain(_positional_parameters(function) if function else (), repeat(None))
-    return [_parse_positional_argument(text, parameter) for text, parameter in zip(strings, parameters, strict=False)]
+    return [_parse_positional_argument(text, next(parameters), number) for number, text in enumerate(strings, 1)]
 
 
 def _positional_parameters(function: Callable[..., Any]) -> Iterator[inspect.Parameter]:
@@ -48,9 +55,9 @@ def _positional_parameters(function: Callable[..., Any]) -> Iterator[inspect.Par
             yield parameter
 
 
-def _parse_positional_argument(text: str, parameter: inspect.Parameter | None) -> Any:
+def _parse_positional_argument(text: str, parameter: inspect.Parameter | None, number: int) -> Any:
     if parameter is None:
-        return parse_argument(text, "an argument", Any, _ALL_JSON_TYPES)
+        return parse_argument(text, f"argument {number}", Any, _ALL_JSON_TYPES)
     if expects_boolean(parameter) and text.strip().lower() in ("true", "false"):
         text = text.strip().lower()
     return parse_argument(text, parameter.name, parameter.annotation, parameter_json_types(parameter))
@@ -71,28 +78,73 @@ def parameter_json_types(parameter: inspect.Parameter) -> JsonTypes:
     return _annotation_json_types(parameter.annotation)
 
 
-def parse_argument(text: str, name: str, annotation: Any, json_types: JsonTypes) -> Any:
-    """Convert a string to the value of one parameter, or raise `BadArgument`."""
+def is_type_unknown(json_types: JsonTypes) -> bool:
+    """Return True for the JSON types of a parameter that has no annotation, or one such as `Any`."""
+    return json_types | {str} == _ALL_JSON_TYPES
+
+
+def _quote_for_shell(text: str) -> str:
+    """Return how to type `text` in JSON quotes. On Windows, a backslash would escape a quote only in cmd."""
+    return f'"""{text}"""' if sys.platform == "win32" else f"'\"{text}\"'"
+
+
+def parse_argument(
+    text: str, name: str, annotation: Any, json_types: JsonTypes, quote: Callable[[str], str] = _quote_for_shell
+) -> Any:
+    """Convert a string to the value of one parameter, or raise `BadArgument`, whose remedy `quote` spells."""
     if str in json_types and _LABELLED_TEXT_RE.match(text):
         return text
     looks_like_json = text.lstrip()[:1] in ("[", "{", '"')
-    try:
-        value = text_file_decoding.parse_json(text, f"{name} {short_repr(text)}")
-        is_json = True
-    except BadArgument as error:
-        if looks_like_json and _JSON_ARRAY_OR_OBJECT_TYPE in json_types:
-            remedy = "; if it is text, annotate the parameter as str" if str in json_types else ""
-            raise BadArgument(f"{error}{remedy}") from None
-        value, is_json = None, False
+    value, is_json = None, False
+    if _JSON_START_RE.match(text):
+        try:
+            value = text_file_decoding.parse_json(text, f"{name} {short_repr(text)}")
+            is_json = True
+        except BadArgument as error:
+            if looks_like_json and _JSON_ARRAY_OR_OBJECT_TYPE in json_types:
+                remedy = "; if it is text, annotate the parameter as str" if str in json_types else ""
+                raise BadArgument(f"{error}{remedy}") from None
     if text in ("0", "1") and json_types <= {bool, type(None)}:
         return text == "1"
     if is_json and _matches_json_types(value, json_types):
-        is_ambiguous = str in json_types and not looks_like_json
-        if not is_ambiguous or json.dumps(value) == text:
+        could_be_text = str in json_types and not looks_like_json
+        if not could_be_text or json.dumps(value) == text:
             return value
-    if str in json_types or (_JSON_ARRAY_OR_OBJECT_TYPE in json_types and not looks_like_json):
+    resembles_other_type = _resembles_number_or_boolean(text.strip(), json_types)
+    if str in json_types:
+        if resembles_other_type and not CODE_RE.fullmatch(text.strip()):
+            raise ambiguous_value_error(text, name, quote)
         return text
-    raise BadArgument(f"{name} must be {inspect.formatannotation(annotation)}, not {short_repr(text)}")
+    if _JSON_ARRAY_OR_OBJECT_TYPE in json_types and not looks_like_json and not resembles_other_type:
+        return text
+    is_annotated = annotation is not inspect.Parameter.empty
+    expected = inspect.formatannotation(annotation) if is_annotated else "a number as JSON writes it"
+    raise BadArgument(f"{name} must be {expected}, not {short_repr(text)}")
+
+
+def _resembles_number_or_boolean(text: str, json_types: JsonTypes) -> bool:
+    if text.lower() in ("true", "false"):
+        return bool in json_types
+    if float in json_types:
+        return bool(_NUMBER_RE.fullmatch(text))
+    return int in json_types and bool(_INTEGER_RE.fullmatch(text))
+
+
+def ambiguous_value_error(text: str, name: str, quote: Callable[[str], str]) -> BadArgument:
+    """Return the error for a string that could be text, but also a number or a boolean."""
+    if text.strip().isalpha():
+        kind, annotation, plain = "a boolean", "bool", f"write {text.strip().lower()}"
+    else:
+        kind, annotation, plain = "a number", "float", "write the number as Python prints it"
+    return BadArgument(
+        f"{short_repr(text)} is ambiguous: {name} could be {kind} or text. Annotate the parameter as either "
+        f"{annotation} or str (this needs --tasks, without --unchecked), {plain}, or put the text in JSON quotes: "
+        f"{quote(abbreviate(text))}"
+    )
+
+
+def abbreviate(text: str) -> str:
+    return text if len(text) <= 60 else "..."
 
 
 def _matches_json_types(value: Any, json_types: JsonTypes) -> bool:

@@ -3,8 +3,10 @@
 import enum
 import os
 import shlex
+import subprocess
 import sys
 from collections.abc import Callable, Mapping
+from decimal import Decimal
 from pathlib import Path
 from typing import Annotated, Any, Literal, NewType
 
@@ -66,6 +68,8 @@ def test_arguments_are_decoded_as_utf8_and_invalid_bytes_are_rejected() -> None:
         ("10115", str | None, "10115"),
         ("10115", int | str, 10115),
         ("010", int | str, "010"),
+        ("1.10", int | str, "1.10"),
+        ("12.50", int | Decimal, "12.50"),
         ("[1, 2]", list[int], [1, 2]),
         ('{"a": 1}', Mapping[str, int], {"a": 1}),
         ("2026", Path, "2026"),
@@ -80,7 +84,8 @@ def test_argument_is_converted_according_to_annotation(text: str, annotation: An
     ("text", "value"),
     [
         *[("5", 5), ("-1.5", -1.5), ("true", True), ("null", None), ("[1,  2.50]", [1, 2.5]), ('"5"', "5")],
-        *[(text, text) for text in ("1.10", "1234e10", "5e12345", "007", "-0", "NaN", "nap", "")],
+        ("12345678901234567890", 12345678901234567890),
+        *[(text, text) for text in ("007", "+4930123456", "10.0.0.1", "1.2.3", "1,5", "NaN", "nap", "")],
     ],
 )
 def test_unannotated_argument_is_parsed_as_json_only_if_lossless(text: str, value: object) -> None:
@@ -88,17 +93,44 @@ def test_unannotated_argument_is_parsed_as_json_only_if_lossless(text: str, valu
         assert parse_task_arguments([text], function) == [value]
 
 
+@pytest.mark.parametrize("text", ["12.50", "1.10", "1e5", "5e12345", "+5", ".5", "-0", " 5", "0.12345678901234567891"])
+def test_argument_that_could_be_a_number_or_text_is_rejected(text: str) -> None:
+    for function in (function_taking(Any), function_taking(float | str), lambda value: None, lambda *value: None):
+        with pytest.raises(BadArgument, match=r"value could be a number or text\. Annotate .* JSON quotes"):
+            parse_task_arguments([text], function)
+    with pytest.raises(BadArgument, match="argument 2 could be a number or text"):
+        parse_task_arguments(["a", text], None)
+
+
+def test_quotes_that_the_error_suggests_pass_text_through_the_shell(tmp_path: Path) -> None:
+    with pytest.raises(BadArgument) as caught:
+        parse_task_arguments(["1.10"], None)
+    script = tmp_path / "echo.py"
+    script.write_text("import sys; print(sys.argv[1], end='')")
+    command = f"{quote_command(sys.executable, script)} {str(caught.value).split()[-1]}"
+    received = subprocess.check_output(command, shell=True, text=True)
+    assert parse_task_arguments([received], None) == ["1.10"]
+
+
+@pytest.mark.parametrize("text", ["007", "+5", ".5"])
+def test_digits_never_reach_a_numeric_default_as_text(text: str) -> None:
+    with pytest.raises(BadArgument, match="count must be a number as JSON writes it"):
+        parse_task_arguments([text], lambda count=1: None)
+
+
 def test_parameter_type_is_inferred_from_default() -> None:
     def pay(amount=1.5, *more) -> None: ...  # type: ignore[no-untyped-def]
 
-    assert parse_task_arguments(["9.90", "9.90"], pay) == [9.9, "9.90"]
+    assert parse_task_arguments(["9.90", "007"], pay) == [9.9, "007"]
     assert parse_task_arguments(["all"], pay) == ["all"]
 
 
 def test_boolean_is_read_in_any_case_only_for_a_boolean_parameter() -> None:
     assert parse_task_arguments(["False", "TRUE"], lambda charge=False, send=True: None) == [False, True]
     assert parse_task_arguments(["False"], function_taking(bool)) == [False]
-    assert parse_task_arguments(["False", "no"], lambda name, charge=False: None) == ["False", "no"]
+    assert parse_task_arguments(["no"], lambda charge=False: None) == ["no"]
+    with pytest.raises(BadArgument, match=r"name could be a boolean or text.* write false"):
+        parse_task_arguments(["False"], lambda name: None)
 
 
 @pytest.mark.parametrize("header", ["", "from __future__ import annotations"])

@@ -1,7 +1,8 @@
 """Conversion of one cell to a task's argument or a job option.
 
 An argument is converted as on the command line, after the spreadsheet's formatting of numbers and booleans is undone.
-A cell for a `str` keeps its quotation marks, because CSV has its own quoting.
+A cell for a `str` keeps its quotation marks, because CSV has its own quoting. If a parameter's type is unknown, its
+column must hold either only text or none.
 """
 
 import enum
@@ -13,9 +14,18 @@ from decimal import Decimal
 from typing import Any, Final, NamedTuple
 
 from glassraft.cli.csv_file.numbers import normalise_number, read_number
-from glassraft.cli.task_arguments import expects_boolean, parameter_json_types, parse_argument
+from glassraft.cli.task_arguments import (
+    CODE_RE,
+    abbreviate,
+    ambiguous_value_error,
+    expects_boolean,
+    is_type_unknown,
+    parameter_json_types,
+    parse_argument,
+)
 from glassraft.errors import BadArgument
 from glassraft.jobqueue.commands.job_options import JOB_OPTIONS_BY_NAME
+from glassraft.jobqueue.validators import short_repr
 from glassraft.util.text_file_decoding import parse_json
 
 OPTION_COLUMNS: Final = tuple(name for name in JOB_OPTIONS_BY_NAME if name != "trace")
@@ -40,6 +50,11 @@ class NumberFormat(NamedTuple):
         implied = "." if self.is_comma_separated and "," not in text and not is_integer else None
         number = normalise_number(text, self.mark or implied)
         return re.sub(r"^(-?[0-9]+)\.0+$", r"\1", number) if is_integer else number
+
+    def resembles_number(self, text: str) -> bool:
+        """Return True if `text` could be a formatted number, such as 1,234.50."""
+        is_number = read_number(text, ".") or (self.mark != "." and read_number(text, ","))
+        return bool(is_number) and not CODE_RE.fullmatch(text.strip())
 
 
 class OptionCell:
@@ -93,7 +108,10 @@ class ArgumentCell:
             return float(number) if "." in number else int(number)
         elif str not in self._types:
             text = text.strip()
-        return parse_argument(text, self.name, self.parameter.annotation, self._types)
+        value = parse_argument(text, self.name, self.parameter.annotation, self._types, _quote_for_csv)
+        if value == text and float in self._types and not self.is_numeric and numbers.resembles_number(text):
+            raise ambiguous_value_error(text, self.name, _quote_for_csv)
+        return value
 
     def parse_empty(self) -> Any:
         """Return the value of an empty cell for a parameter without a default, or raise `BadArgument`."""
@@ -116,11 +134,60 @@ class ArgumentCell:
         if not _DECIMAL_COMMA_RE.fullmatch(text):
             return None
         if numbers.mark is None:
+            if read_number(text, "."):
+                raise ambiguous_value_error(text, self.name, _quote_for_csv)
             raise BadArgument(
                 f"{text!r} is ambiguous, because the type of {self.name} is not known: it is the number "
                 f"{read_number(text, ',')} with --csv-decimal comma, and text with --csv-decimal point"
             )
         return read_number(text, ",")
+
+
+class UntypedCell(ArgumentCell):
+    """The converter for an argument of unknown type. It keeps a column from arriving partly as text."""
+
+    def __init__(self, parameter: inspect.Parameter) -> None:
+        super().__init__(parameter)
+        self._first_cell = ""
+        self._has_only_digits_of_one_length = True
+        self._has_leading_zero = False
+        self._examples: dict[bool, tuple[int, str]] = {}
+        """The line and the contents of the first cell that is text (True), and of the first that is not (False)."""
+
+    def survey(self, text: str) -> None:
+        """Record a filled cell. Call this for the whole column before `parse`."""
+        self._first_cell = self._first_cell or text
+        self._has_only_digits_of_one_length &= text.isdecimal() and len(text) == len(self._first_cell)
+        self._has_leading_zero |= text[0] == "0" and len(text) > 1
+
+    def parse(self, text: str, numbers: NumberFormat) -> Any:
+        holds_codes = self._has_leading_zero and self._has_only_digits_of_one_length  # such as 01067 and 10115
+        return text if holds_codes and str in self._types else super().parse(text, numbers)
+
+    def reject_mixed_types(self, line: int, text: str, value: Any) -> None:
+        """Raise `BadArgument` if either this cell's value or an earlier one is text, but not both."""
+        self._examples.setdefault(isinstance(value, str), (line, text))
+        if len(self._examples) == 1:
+            return
+        (text_line, text), (other_line, other) = self._examples[True], self._examples[False]
+        remedy = "or correct the cells"
+        if str in self._types and '"' not in other:
+            remedy = f"correct the cells, or put text in JSON quotes: {_quote_for_csv(abbreviate(other))}"
+        raise BadArgument(
+            f"{short_repr(text) if text.strip() else 'the empty cell'} in line {text_line} is text, but "
+            f"{short_repr(other)} in line {other_line} is not. Annotate {self.name} with a type such as str or "
+            f"float | None (this needs --tasks, without --unchecked), {remedy}"
+        )
+
+
+def make_argument_cell(parameter: inspect.Parameter, *, is_typed: bool = False) -> ArgumentCell:
+    if is_type_unknown(parameter_json_types(parameter)):
+        return UntypedCell(parameter)
+    return ArgumentCell(parameter, is_typed=is_typed)
+
+
+def _quote_for_csv(text: str) -> str:
+    return f'"{text}" in a spreadsheet, which is """{text}""" in the file'
 
 
 def _is_boolean(text: str, *, is_text_allowed: bool) -> bool:
