@@ -93,8 +93,7 @@ class ArgumentCell:
         self._accepts_fraction = float in self._types or _mentions(parameter.annotation, Decimal)
         self.is_numeric = str not in self._types and (self._accepts_fraction or int in self._types)
         # A task that is not typed receives the text, and may rely on its format.
-        accepts_date = is_typed and _mentions(parameter.annotation, date, datetime)
-        self.is_date = accepts_date and str not in self._types and not self.is_numeric
+        self.is_date = is_typed and expects_date(parameter)
 
     def parse(self, text: str, numbers: NumberFormat) -> Any:
         """Return the argument's value, or raise `BadArgument`."""
@@ -184,6 +183,12 @@ def make_argument_cell(parameter: inspect.Parameter, *, is_typed: bool = False) 
     if is_type_unknown(parameter_json_types(parameter)):
         return UntypedCell(parameter)
     return ArgumentCell(parameter, is_typed=is_typed)
+
+
+def expects_date(parameter: inspect.Parameter) -> bool:
+    """Return True if a parameter accepts a date, but neither text nor a number."""
+    accepts_others = parameter_json_types(parameter) & {str, int, float} or _mentions(parameter.annotation, Decimal)
+    return _mentions(parameter.annotation, date, datetime) and not accepts_others
 
 
 def _quote_for_csv(text: str) -> str:
