@@ -2,8 +2,8 @@
 
 Reading order: registry.py, options.py, job_specs.py and job_handle.py for submission; then invocation.py,
 current_job_context.py, outcomes.py, exception_groups.py, hooks.py and hook_context.py for execution. typed_calls.py,
-pydantic_codec.py, numpy_integers.py, base64_guard.py and dropped_fields.py convert the arguments and results of typed
-tasks. The other modules support these.
+pydantic_codec.py and value_codec.py convert the arguments and results of typed tasks, and value_changes.py checks that
+they arrive unchanged. The other modules support these.
 """
 
 from glassraft.errors import BadArgument

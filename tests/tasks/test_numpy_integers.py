@@ -1,10 +1,10 @@
 """Tests that typed tasks do not round NumPy's 64-bit integers, and convert other NumPy values as pydantic does."""
 
-import copy
 import csv
 import dataclasses
+import io
 import sys
-from collections import OrderedDict, UserString, deque
+from collections import OrderedDict, deque
 from collections.abc import Iterable, Iterator, Sequence
 from ipaddress import IPv6Network
 from types import MappingProxyType, SimpleNamespace
@@ -16,7 +16,6 @@ from django.utils.functional import SimpleLazyObject
 from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, PlainSerializer, PlainValidator
 
 from glassraft import BadArgument, JobQueue, task
-from glassraft.tasks.numpy_integers import encode_without_rounding
 
 pytestmark = pytest.mark.usefixtures("tasks_as_before")
 
@@ -126,10 +125,16 @@ def test_integers_are_stored_exactly_if_the_generator_first_imports_numpy(monkey
     assert encode(Iterable[Row], read_rows()) == [{"id": ID}]
 
 
-@pytest.mark.parametrize("value", [iter([ARRAY]), [ARRAY, iter([1])], [Cursor()]])
-def test_rounding_is_rejected_if_the_value_may_not_be_readable_twice(value: Any) -> None:
-    with pytest.raises(BadArgument, match=r"parameter 'value'.*would be rounded.*tolist"):
-        encode(list[list[int]], value)
+@pytest.mark.parametrize("value", [iter([ARRAY]), [ARRAY, iter(IDS)]])
+def test_integers_from_iterators_are_stored_exactly(value: Any) -> None:
+    assert encode(list[list[int]], value)[-1] == IDS
+
+
+def test_iterable_that_may_be_exhausted_is_not_converted_a_second_time() -> None:
+    with pytest.raises(BadArgument, match="may have been rounded: pass a list"):
+        encode(list[list[int]], [Cursor()])
+    with pytest.raises(BadArgument, match="valid integer"):
+        encode(tuple[int, list[int]], (SCALAR, io.StringIO("1\nx\n")))
 
 
 def test_reference_that_is_not_stored_may_form_a_cycle() -> None:
@@ -180,27 +185,6 @@ def test_validator_sees_the_class_and_attributes_of_an_iterator() -> None:
         assert inline.submit(header, csv.DictReader(["a,b"])).result() == ["a", "b"]
 
 
-@pytest.mark.parametrize("inspect", [str, len, bool, lambda rows: list(copy.copy(rows))])
-def test_iterator_keeps_its_special_methods(inspect: Any) -> None:
-    class Countdown:
-        remaining = 2
-
-        def __iter__(self) -> Any:
-            return self
-
-        def __len__(self) -> int:
-            return self.remaining
-
-        def __next__(self) -> int:
-            if not self.remaining:
-                raise StopIteration
-            self.remaining -= 1
-            return self.remaining
-
-    rows = Countdown()
-    assert encode_without_rounding(inspect, rows) == inspect(rows)
-
-
 class Customer(BaseModel):
     model_config = ConfigDict(from_attributes=True)
     id: int
@@ -228,20 +212,27 @@ def test_lazy_proxy_is_treated_like_its_target(target: Any) -> None:
     assert encode(Customer, SimpleLazyObject(lambda: target)) == {"id": 2**60}
 
 
-def make_cycle() -> list[Any]:
-    cycle: list[Any] = []
-    cycle.append(cycle)
-    return cycle
+class Account:
+    def __init__(self, id: Any) -> None:
+        self._id = id
+
+    @property
+    def id(self) -> Any:
+        return self._id
 
 
-@pytest.mark.parametrize("make_part", [make_cycle, lambda: UserString("a"), lambda: SimpleLazyObject(lambda: 1 / 0)])
-def test_ignored_part_that_cannot_be_inspected_is_accepted(make_part: Any) -> None:
-    assert encode(Customer, MappingProxyType({"id": ID, "ignored": make_part()})) == {"id": ID}
-    assert encode(Customer, {"id": np.int64(7), "ignored": make_part()}) == {"id": 7}
+FirstId = Annotated[int, BeforeValidator(lambda value: value.ids[0] if hasattr(value, "ids") else value)]
 
 
-def test_rounded_integer_is_rejected_if_the_value_cannot_be_inspected() -> None:
-    with pytest.raises(BadArgument, match="may have been rounded"):
-        encode(Customer, {"id": SCALAR, "ignored": make_cycle()})
-    with pytest.raises(BadArgument, match="may have been rounded"):
-        encode(Stream, {"ids": ARRAY, "ignored": UserString("a")})
+@pytest.mark.parametrize(
+    ("annotation", "value"),
+    [(Customer, SimpleNamespace(id=SCALAR)), (Customer, Account(SCALAR)), (FirstId, SimpleNamespace(ids=ARRAY[1:]))],
+)
+def test_integer_that_cannot_be_replaced_is_rejected(annotation: Any, value: Any) -> None:
+    with pytest.raises(BadArgument, match=r"parameter 'value'.*would be rounded.*tolist"):
+        encode(annotation, value)
+
+
+def test_python_integer_that_looks_rounded_is_accepted() -> None:
+    assert encode(Customer, Account(2**60)) == {"id": 2**60}
+    assert encode(FirstId, SimpleNamespace(ids=[2**60])) == 2**60

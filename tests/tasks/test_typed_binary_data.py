@@ -6,21 +6,25 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Annotated, NamedTuple
 
-import pydantic
 import pytest
-from pydantic import Base64Bytes, Base64Str, Base64UrlBytes, BaseModel, ConfigDict, Field, create_model, model_validator
+from pydantic import (
+    Base64Bytes,
+    Base64Str,
+    Base64UrlBytes,
+    BaseModel,
+    ConfigDict,
+    Field,
+    HttpUrl,
+    create_model,
+    model_validator,
+)
 from typing_extensions import TypeAliasType
 
 from glassraft import BadArgument
-from glassraft.tasks.pydantic_codec import CallCodec
+from tests.tasks.typed_codecs import make_codec, send_argument, send_result
 
 REMEDY = r"use base64\.b64encode\(data\)\.decode\(\)"
 FILES = [b"\x89PNG\r\n" + random.Random(size).randbytes(size) for size in range(100, 130)]
-
-needs_checked_models = pytest.mark.skipif(
-    tuple(map(int, pydantic.VERSION.split(".")[:2])) < (2, 13),
-    reason="as the manual says, a dictionary for a model is checked only from pydantic 2.13 on",
-)
 
 
 class Upload(BaseModel):
@@ -33,22 +37,6 @@ class RawUpload(BaseModel):
     thumbnails: list[bytes] = []
 
 
-def make_codec(annotation):
-    def echo(value): ...
-
-    echo.__annotations__ = {"value": annotation, "return": annotation}
-    return CallCodec("echo", echo)
-
-
-def send_argument(codec, value):
-    args, _ = codec.decode_call(*codec.encode_call([value], {}))
-    return args[0]
-
-
-def send_result(codec, value):
-    return codec.decode_result(codec.encode_result(value))
-
-
 @pytest.mark.parametrize("send", [send_argument, send_result])
 @pytest.mark.parametrize(
     ("annotation", "pack", "unpack"),
@@ -57,21 +45,18 @@ def send_result(codec, value):
         (list[Base64UrlBytes] | None, lambda data: [data], lambda value: value[0]),
         (Iterable[Base64Bytes], lambda data: iter([data]), lambda value: value[0]),
         (dict[str, Base64Bytes], lambda data: {"a": data}, lambda value: value["a"]),
-        pytest.param(Upload, lambda data: {"data": data}, lambda value: value.data, marks=needs_checked_models),
-        pytest.param(
-            tuple[Upload, Upload],
-            lambda data: [{"data": data}] * 2,
-            lambda value: value[1].data,
-            marks=needs_checked_models,
-        ),
+        (Upload, lambda data: {"data": data}, lambda value: value.data),
+        (tuple[Upload, Upload], lambda data: [{"data": data}] * 2, lambda value: value[1].data),
+        (list[Base64Bytes | HttpUrl], lambda data: [data], lambda value: value[0]),
     ],
 )
 def test_raw_file_in_a_container_is_rejected_and_arrives_once_encoded(send, annotation, pack, unpack):
     codec = make_codec(annotation)
     for data in FILES:
-        with pytest.raises(BadArgument, match=REMEDY):
-            send(codec, pack(data))
-        for encoded in (base64.b64encode(data).decode(), base64.b64encode(data), base64.encodebytes(data)):
+        for raw in (data, base64.b64encode(data)):  # Raw data may look like base64.
+            with pytest.raises(BadArgument, match=REMEDY):
+                send(codec, pack(raw))
+        for encoded in (base64.b64encode(data).decode(), base64.encodebytes(data).decode()):
             assert unpack(send(codec, pack(encoded))) == data
 
 
@@ -116,7 +101,6 @@ def test_model_that_the_manual_recommends_preserves_any_bytes(send):
         assert [dict(each) for each in send(codec, [RawUpload(**fields), fields])] == [fields] * 2
 
 
-@pytest.mark.parametrize("data", ["YQ==", b"YQ=="])
 @pytest.mark.parametrize(
     ("config", "kind", "given"),
     [
@@ -125,10 +109,10 @@ def test_model_that_the_manual_recommends_preserves_any_bytes(send):
         (ConfigDict(regex_engine="python-re"), Annotated[str, Field(pattern="(?=1)")], "1"),
     ],
 )
-def test_repeated_type_alias_keeps_the_settings_of_its_model(config, kind, given, data):
+def test_repeated_type_alias_keeps_the_settings_of_its_model(config, kind, given):
     alias = TypeAliasType("Name", kind)
     model = create_model("Form", __config__=config, first=alias, last=alias, data=Base64Bytes)
-    received = send_argument(make_codec(model), {"first": given, "last": given, "data": data})
+    received = send_argument(make_codec(model), {"first": given, "last": given, "data": "YQ=="})
     assert dict(received) == {"first": "1", "last": "1", "data": b"a"}
 
 
@@ -153,11 +137,10 @@ def test_repeated_dataclass_does_not_get_the_settings_of_another_model():
     lower = create_model("Lower", __config__=ConfigDict(str_to_lower=True), first=Name, last=Name)
     codec = make_codec(create_model("Form", plain=plain, lower=lower, data=Base64Bytes))
     names = {"first": {"text": "Ab"}, "last": {"text": "Ab"}}
-    form = send_argument(codec, {"plain": names, "lower": names, "data": b"YQ=="})
+    form = send_argument(codec, {"plain": names, "lower": names, "data": "YQ=="})
     assert (form.plain.first.text, form.lower.first.text) == ("Ab", "ab")
 
 
-@needs_checked_models
 def test_raw_file_is_rejected_despite_either_settings_or_a_repeated_alias():
     alias = TypeAliasType("File", Base64Bytes)
     with_settings = create_model("Form", __config__=ConfigDict(extra="forbid"), a=Base64Bytes, b=Base64Bytes)

@@ -1,6 +1,7 @@
 """Tests of typed jobs that were submitted for another version of their task."""
 
-from collections.abc import Iterator
+import re
+from collections.abc import Iterable, Iterator
 from dataclasses import InitVar, dataclass
 from enum import Enum
 from typing import Annotated, Any
@@ -10,9 +11,10 @@ from pydantic import AliasChoices, AliasPath, BaseModel, ConfigDict, Field, Root
 from pydantic.alias_generators import to_camel
 from typing_extensions import TypedDict
 
-from glassraft import JobFailed, JobQueue, task, using
+from glassraft import BadArgument, JobFailed, JobQueue, task, using
 from glassraft.tasks.typed_calls import TASKS_BY_NAME
 from glassraft.testing import ManualClock, drain
+from tests.tasks.typed_codecs import make_codec
 
 pytestmark = pytest.mark.usefixtures("tasks_as_before")
 
@@ -53,6 +55,24 @@ class Order(BaseModel, alias_generator=to_camel):
     order_lines: list[Line] = []
     address: Address | None = None
     parent: "Order | None" = None
+
+
+class LenientOrder(Order, extra="ignore"): ...
+
+
+@with_config(ConfigDict(extra="ignore"))
+@dataclass
+class LenientLine:
+    unit_price: int
+
+
+@with_config(ConfigDict(extra="ignore"))
+class LenientAddress(TypedDict):
+    zip_code: str
+
+
+class Renamed(BaseModel):
+    first_name: str = Field(default="", serialization_alias="firstName")
 
 
 class Aliased(BaseModel):
@@ -124,44 +144,53 @@ def test_job_that_never_fits_is_dead_after_its_attempts(queue: JobQueue, kwargs:
     assert job.refresh()["failures"] == 3
 
 
+UNDECLARED_KEYS = [
+    (Refund, REFUND, "the value has the keys ['dry_run'], which Refund"),
+    (list[Refund], [REFUND] * 100, "at 0 has the keys ['dry_run']"),
+    (frozenset[Refund], [REFUND], "['dry_run']"),
+    (tuple[int, Refund | None], [1, REFUND], "at 1 has the keys ['dry_run']"),
+    (RootModel[list[Refund]], [REFUND], "['dry_run']"),
+    (dict[str, Refund], {"a": REFUND}, "['dry_run']"),
+    (dict[int, Refund], {"7": REFUND}, "['dry_run']"),
+    (dict[str, Iterable[Refund]], {"a": [REFUND]}, "['dry_run']"),
+    (Line, {"unit_price": 1, "tax": 2}, "['tax'], which Line"),
+    (Address, {"city": "secret"}, "['city'], which its TypedDict"),
+    (OpenAddress, {"city": "secret", "refund": REFUND}, "at refund has the keys ['dry_run']"),
+    (Order, {"parent": {"orderLines": [{"unitPrice": 1, "tax": 2}]}}, "at parent.orderLines.0 has the keys ['tax']"),
+    (Order, {"address": {"zipCode": "1", "city": "secret"}}, "at address has the keys ['city']"),
+    (LenientOrder, {"address": {"city": "secret"}}, "at address has the keys ['city']"),
+    (Address, dict.fromkeys("abcdefg", 0), "['a', 'b', 'c', 'd', 'e', ...]"),
+]
+
+
 @pytest.mark.sampled(3)
-@pytest.mark.parametrize(
-    ("annotation", "value", "fields"),
-    [
-        (Refund, REFUND, "['dry_run']"),
-        (list[Refund], [REFUND] * 100, "['dry_run']"),
-        (frozenset[Refund], [REFUND], "['dry_run']"),
-        (tuple[int, Refund | None], [1, REFUND], "['dry_run']"),
-        (RootModel[list[Refund]], [REFUND], "['dry_run']"),
-        (dict[str, Refund], {"secret": REFUND}, "['dry_run']"),
-        (dict[int, Refund], {"7": REFUND}, "['dry_run']"),
-        (Line, {"unit_price": 1, "tax": 2}, "['tax']"),
-        (Address, {"city": "secret"}, "['city']"),
-        (OpenAddress, {"city": "secret", "refund": REFUND}, "['refund.dry_run']"),
-        (Order, {"parent": {"orderLines": [{"unitPrice": 1, "tax": 2}]}}, "['parent.orderLines.tax']"),
-        (Order, {"address": {"zipCode": "1", "city": "secret"}, "note": ""}, "['address.city', 'note']"),
-        (Address, dict.fromkeys("abcdefg", 0), "['a', 'b', 'c', 'd', 'e', ...]"),
-    ],
-)
-def test_dropped_fields_are_logged_by_name(
-    queue: JobQueue, caplog: pytest.LogCaptureFixture, annotation: Any, value: Any, fields: str
+@pytest.mark.parametrize(("annotation", "value", "reason"), UNDECLARED_KEYS)
+def test_job_with_an_unknown_field_waits_for_the_next_version(
+    queue: JobQueue, annotation: Any, value: Any, reason: str
 ) -> None:
-    job = queue.submit("work", value)
+    job = queue.submit("work", value, backoff={"delays": [60]})
     deploy(annotation)
     drain()
-    assert job.result(0) == "done"
-    [warning] = caplog.messages
-    assert warning.startswith(f"{job.id} task 'work', parameter 'value': dropped the fields {fields}, ")
-    assert "secret" not in warning
+    assert job.state == "scheduled"
+    error = job.refresh()["error"]
+    assert reason in error
+    assert 'extra="ignore"' in error
+    assert "secret" not in error
 
 
-def test_warning_about_a_long_field_name_is_short(queue: JobQueue, caplog: pytest.LogCaptureFixture) -> None:
-    queue.submit("work", {"x\n" * 10_000: 1})
-    deploy(Address)
-    drain()
-    [warning] = caplog.messages
-    assert len(warning) < 400
-    assert "\n" not in warning
+@pytest.mark.parametrize(("annotation", "value", "reason"), UNDECLARED_KEYS)
+def test_undeclared_key_is_rejected_in_an_argument_and_a_result(annotation: Any, value: Any, reason: str) -> None:
+    codec = make_codec(annotation)
+    for convert in (lambda: codec.encode_call([value], {}), lambda: codec.encode_result(value)):
+        with pytest.raises(BadArgument, match=re.escape(reason)):
+            convert()
+
+
+def test_error_about_a_long_field_name_is_short() -> None:
+    with pytest.raises(BadArgument) as caught:
+        make_codec(Address).decode_call([{"x\n" * 10_000: 1}], {})
+    assert len(str(caught.value)) < 400
+    assert "\n" not in str(caught.value)
 
 
 @pytest.mark.parametrize(
@@ -169,6 +198,9 @@ def test_warning_about_a_long_field_name_is_short(queue: JobQueue, caplog: pytes
     [
         (OpenRefund, REFUND),
         (LenientRefund, REFUND),
+        (LenientLine, {"unit_price": 1, "tax": 2}),
+        (LenientAddress, {"zip_code": "1", "city": "Ulm"}),
+        (Renamed, {"firstName": ""}),
         (Refund | dict[str, Any], {"other": {"cents": 1, "more": 2}}),
         (Line, {"unit_price": 1, "discount": 2}),
         (Order, {"orderLines": [{"unitPrice": 1}], "address": {"zipCode": "1"}}),
@@ -178,10 +210,9 @@ def test_warning_about_a_long_field_name_is_short(queue: JobQueue, caplog: pytes
         (Any, REFUND),
     ],
 )
-def test_fields_that_the_annotation_provides_for_are_not_logged(
-    queue: JobQueue, caplog: pytest.LogCaptureFixture, annotation: Any, value: Any
-) -> None:
+def test_fields_that_the_annotation_provides_for_are_accepted(queue: JobQueue, annotation: Any, value: Any) -> None:
     job = queue.submit("work", value)
     deploy(annotation)
     drain()
-    assert (job.result(0), caplog.messages) == ("done", [])
+    assert job.result(0) == "done"
+    assert make_codec(annotation).encode_result(value) == value
