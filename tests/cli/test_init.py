@@ -1,12 +1,14 @@
 """Tests of `glassraft init`, of `python -m glassraft`, and of the messages that help with a new installation."""
 
 import os
+import shutil
 import subprocess
 import sys
 from pathlib import Path
 
 import pytest
 
+from glassraft.auth.accounts import AccountsFile
 from glassraft.cli import main
 from glassraft.cli.commands import init
 from glassraft.config import load
@@ -31,12 +33,85 @@ def test_config_has_production_settings() -> None:
 
 @pytest.mark.parametrize(("kept", "written"), [("config.json", "tasks.py"), ("tasks.py", "config.json")])
 def test_existing_file_is_kept(kept: str, written: str, capsys: pytest.CaptureFixture[str]) -> None:
-    Path(kept).write_text("mine")
+    mine = '{"nodes": [{"id": 1, "host": "localhost", "port": 1}]}'
+    Path(kept).write_text(mine)
     assert main(["init"]) == 0
     output = capsys.readouterr().out
-    assert (Path(kept).read_text(), Path(written).exists()) == ("mine", True)
+    assert (Path(kept).read_text(), Path(written).exists()) == (mine, True)
     assert f"Kept {kept}" in output
     assert ("submit greet" in output) == (written == "tasks.py")
+
+
+def test_each_project_gets_secrets_of_its_own_without_openssl(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+    monkeypatch.setenv("PATH", "")
+    secrets = []
+    for project in (tmp_path / "shop", tmp_path / "toy"):
+        project.mkdir()
+        monkeypatch.chdir(project)
+        assert main(["init"]) == 0
+        config = load("config.json")
+        assert (config.secrets, config.access) == (Path("secrets.json").resolve(), "required")
+        accounts = AccountsFile(Path("secrets.json"), require_peer=True)()
+        secrets += [account.secrets for account in accounts.by_name.values()]
+    assert len(set(secrets)) == len(secrets)
+
+
+def test_second_run_changes_nothing() -> None:
+    assert main(["init"]) == 0
+    before = {path: path.read_bytes() for path in Path().iterdir()}
+    assert main(["init"]) == 0
+    assert {path: path.read_bytes() for path in Path().iterdir()} == before
+
+
+@pytest.mark.parametrize(("host", "is_written"), [("127.0.0.1", True), ("10.0.0.1", False)])
+def test_clone_gets_the_missing_secrets_unless_other_hosts_have_them(host: str, is_written: bool) -> None:
+    Path("config.json").write_text(init.CONFIG_TEXT.replace("127.0.0.1", host).replace("secrets.json", "team.json"))
+    assert main(["init"]) == 0
+    assert (Path("team.json").exists(), Path("secrets.json").exists()) == (is_written, False)
+    assert "/team.json" in Path(".gitignore").read_text().splitlines()
+
+
+def test_older_project_gets_no_secrets_but_is_told_that_it_is_open(capsys: pytest.CaptureFixture[str]) -> None:
+    Path("config.json").write_text('{"nodes": [{"id": 1, "host": "localhost", "port": 1}]}')
+    assert main(["init"]) == 0
+    assert not Path("secrets.json").exists()
+    assert 'config.json has no "secrets"' in capsys.readouterr().out
+
+
+def test_secrets_of_another_program_are_left_alone() -> None:
+    Path("secrets.json").write_text('{"SECRET_KEY": "mine"}')
+    assert main(["init"]) == 0
+    assert Path("secrets.json").read_text() == '{"SECRET_KEY": "mine"}'
+    assert load("config.json").secrets == Path("glassraft-secrets.json").resolve()
+    assert "nodes" in AccountsFile(Path("glassraft-secrets.json"))().by_name
+
+
+def test_config_of_another_program_is_rejected_and_nothing_is_written(capsys: pytest.CaptureFixture[str]) -> None:
+    Path("config.json").write_text('{"theme": "dark"}')
+    assert main(["init"]) != 0
+    assert os.listdir() == ["config.json"]
+    assert "belongs to another program" in capsys.readouterr().err
+
+
+@pytest.mark.skipif(not shutil.which("git"), reason="needs Git")
+@pytest.mark.parametrize("existing", [None, b".env", b"# caf\xe9\r\n.env\r\n"])
+def test_git_adds_the_project_but_no_private_file(existing: bytes | None) -> None:
+    private = ["data/node-1.queue.db-wal", "data/damaged/node-1-7/node-1.raft.db", "data/cluster.json"]
+    private += ["logs/node-1.2.jsonl", "logs/node-1.log", "logs/launcher.jsonl", "run.pyz"]
+    private += ["tls/authority.key", "tls-new/node-1.key", "orders.backup", "orders.backup.x.part"]
+    private += ["queue.db", "queue.db-wal", ".queue.db.lock", "jobs.csv.submitting"]
+    public = ["data/prices.csv", "logs/README.md", "shop/backup.py", "tls/authority.pem"]
+    if existing is not None:
+        Path(".gitignore").write_bytes(existing)
+        private.append(".env")
+    assert main(["init"]) == 0
+    for path in map(Path, private + public):
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.touch()
+    subprocess.run(["git", "init", "--quiet"], check=True)
+    added = subprocess.check_output(["git", "ls-files", "--others", "--exclude-per-directory=.gitignore"], text=True)
+    assert sorted(added.split()) == sorted([".gitignore", "config.json", "tasks.py", *public])
+    assert Path(".gitignore").read_bytes().startswith(existing or b"")
 
 
 def test_commands_name_the_new_config_if_another_cluster_is_selected(
