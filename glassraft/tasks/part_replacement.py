@@ -67,7 +67,7 @@ def _rebuild(container: Any, items: Iterable[Any]) -> Any:
         return defaultdict(container.default_factory, items)
     if isinstance(container, deque):
         return deque(items, container.maxlen)
-    if hasattr(container, "_make") and isinstance(container, tuple):  # A named tuple.
+    if hasattr(type(container), "_make"):  # A named tuple.
         return container._make(items)
     kinds = (ReadItems, OrderedDict, dict, list, tuple, set, frozenset)
     return next(kind(items) for kind in kinds if isinstance(container, kind))

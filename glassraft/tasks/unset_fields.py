@@ -22,7 +22,7 @@ def mark_unset_fields(stored: Any, value: Any, schema: AnnotationSchema) -> None
         if type(part) is dict and (unset := _list_unset_fields(part, model, schema)):
             part[UNSET_KEY] = list(unset)
 
-    walk(stored, value, mark, schema)
+    walk(stored, value, mark, schema, skips_scalars=True)
 
 
 def set_defaults_aside(stored: Any, value: Any, schema: AnnotationSchema) -> None:
@@ -33,7 +33,7 @@ def set_defaults_aside(stored: Any, value: Any, schema: AnnotationSchema) -> Non
         if constant := [key for key, name in unset.items() if _has_constant_default(model, name)]:
             part[DEFAULTS_KEY] = {unset[key]: part.pop(key) for key in constant}
 
-    walk(stored, value, move, schema)
+    walk(stored, value, move, schema, skips_scalars=True)
 
 
 def restore_unset_fields(stored: Any, value: Any, schema: AnnotationSchema) -> None:
@@ -59,19 +59,18 @@ def restore_unset_fields(stored: Any, value: Any, schema: AnnotationSchema) -> N
                     "not valid for its field"
                 )
 
-    walk(stored, value, restore, schema)
+    walk(stored, value, restore, schema, skips_scalars=True)
 
 
 def _list_unset_fields(stored: dict[str, Any], model: Any, schema: AnnotationSchema) -> dict[str, str]:
     """Return the name of each unset field of a model by its stored key, and nothing for other values."""
     if not hasattr(type(model), "__pydantic_fields_set__"):
         return {}
-    unset = {name: None for name in vars(model) if name not in model.__pydantic_fields_set__}
-    if not unset:
+    fields = vars(model)
+    if fields.keys() <= model.__pydantic_fields_set__:
         return {}
-    keys = (key for key in stored if key not in vars(model) or key in unset)
-    names = {key: key if key in unset else find_field_name(key, unset, schema.names_by_output_key) for key in keys}
-    return {key: name for key, name in names.items() if name}
+    names = {key: key if key in fields else find_field_name(key, fields, schema.names_by_output_key) for key in stored}
+    return {key: name for key, name in names.items() if name and name not in model.__pydantic_fields_set__}
 
 
 def _has_constant_default(model: BaseModel, name: str) -> bool:

@@ -30,6 +30,7 @@ _BASE64_TEXT: Final = re.compile(
     re.VERBOSE | re.ASCII,
 )
 _NUMBER_TEXT: Final = re.compile(r"[+-]?[\d.]+")
+_TYPES_WITH_OWN_RULES: Final = (dict, deque, set, frozenset)
 _SEQUENCE_TYPES: Final = (list, tuple, deque)
 
 
@@ -43,7 +44,7 @@ def check_nothing_lost(given: Any, validated: Any, schema: AnnotationSchema) -> 
             return
         elif isinstance(after, datetime.date):
             _check_not_a_timestamp(before, after)
-        elif isinstance(before, str | bytes | bytearray):
+        elif isinstance(before, (str, bytes, bytearray)):
             if schema.has_base64:
                 _check_base64(before, after)
         else:
@@ -73,7 +74,7 @@ def check_unchanged(sent: Any, received: Any, schema: AnnotationSchema) -> None:
     """
 
     def check(before: Any, after: Any, has_parts: bool) -> None:
-        if type(before) is type(after) and has_parts and not isinstance(before, dict | deque | set | frozenset):
+        if type(before) is type(after) and has_parts and not isinstance(before, _TYPES_WITH_OWN_RULES):
             return  # The common case.
         _check_hidden_contents(before, after)
         if type(before) is dict and type(after) is dict:
@@ -104,7 +105,7 @@ def _has_same_shape(sent: Any, received: Any, schema: AnnotationSchema) -> bool:
     if isinstance(sent, Mapping) and isinstance(received, Mapping):
         return len(sent) == len(received) and (type(sent) is type(received) or type(sent) not in schema.classes)
     if isinstance(sent, set | frozenset):
-        return sent == received
+        return bool(sent == received)
     both_are_sequences = isinstance(sent, _SEQUENCE_TYPES) and isinstance(received, _SEQUENCE_TYPES)
     return both_are_sequences or get_class(sent) is get_class(received)
 

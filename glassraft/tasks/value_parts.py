@@ -4,14 +4,18 @@
 """
 
 import dataclasses
+import functools
 import json
 import reprlib
 from collections import deque
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
+from datetime import date, datetime, timedelta
+from decimal import Decimal
 from typing import Any, Final
+from uuid import UUID
 
-from pydantic import RootModel
+from pydantic import BaseModel, RootModel
 from pydantic_core import to_json
 
 from glassraft.tasks.annotation_schema import AnnotationSchema
@@ -22,6 +26,9 @@ UNSET_KEY: Final = "__unset__"
 DEFAULTS_KEY: Final = "__defaults__"
 """The keys that unset_fields.py adds to the JSON object of a model."""
 
+_SCALAR_TYPES: Final = JSON_SCALAR_TYPES | {date, datetime, timedelta, Decimal, UUID}
+_COLLECTION_TYPES: Final = (list, tuple, deque, set, frozenset)
+_CACHED_CLASSES: Final = 1_000
 _SHORT_REPR: Final = reprlib.Repr()
 _SHORT_REPR.maxlist = 5
 _SHORT_REPR.maxstring = 100
@@ -45,19 +52,28 @@ class ValueChanged(Exception):
         return f"the value{place} {self.args[0]}"
 
 
-def walk(before: Any, after: Any, visit: Visitor, schema: AnnotationSchema) -> None:
+def walk(before: Any, after: Any, visit: Visitor, schema: AnnotationSchema, *, skips_scalars: bool = False) -> None:
     """Visit two forms of a value and all their corresponding parts, except identical ones.
+
+    Args:
+        before: The value before a conversion.
+        after: The value after it.
+        visit: The function to call for each pair.
+        schema: The annotation of the value.
+        skips_scalars: Whether to omit the parts of `before` that are JSON scalars, even if they differ.
 
     Raises:
         ValueChanged: `visit` raised it, or `after` lacks a key of `before` because its type does not declare it.
     """
-    pairs = _pair_parts(before, after, schema)
+    pairs = None if type(after) in _SCALAR_TYPES else _pair_parts(before, after, schema)
     visit(before, after, pairs is not None)
     for name, one, other in pairs or ():
-        if one is other or (type(one) in JSON_SCALAR_TYPES and type(one) is type(other) and one == other):
+        kind = type(one)
+        if kind in _SCALAR_TYPES and (skips_scalars or (kind is type(other) and kind is not datetime and one == other)):
             continue
         try:
-            walk(one, other, visit, schema)
+            if one is not other:
+                walk(one, other, visit, schema, skips_scalars=skips_scalars)
         except ValueChanged as change:
             change.path.appendleft(name)
             raise
@@ -65,14 +81,22 @@ def walk(before: Any, after: Any, visit: Visitor, schema: AnnotationSchema) -> N
 
 def get_fields(value: Any) -> Mapping[str, Any] | None:
     """Return the fields of a model or dataclass by name, except those that are never stored, or else None."""
-    kind = type(value)
-    if hasattr(kind, "__pydantic_extra__"):  # This is several times faster than `isinstance(value, BaseModel)`.
-        fields = vars(value)
-        stored = {name: fields.get(name) for name, field in kind.__pydantic_fields__.items() if not field.exclude}
-        return stored | value.__pydantic_extra__ if value.__pydantic_extra__ else stored
-    if hasattr(kind, "__dataclass_fields__"):
-        return {field.name: getattr(value, field.name, None) for field in dataclasses.fields(kind)}
-    return None
+    kind: type = type(value)
+    names = _list_stored_fields(kind)
+    if names is None:
+        return None
+    fields = getattr(value, "__dict__", {})
+    if fields.keys() != names.keys():
+        fields = {name: getattr(value, name, None) for name in names}
+    extra = value.__pydantic_extra__ if hasattr(kind, "__pydantic_extra__") else None
+    return fields | extra if extra else fields
+
+
+@functools.lru_cache(_CACHED_CLASSES)
+def _list_stored_fields(kind: type) -> dict[str, None] | None:
+    if issubclass(kind, BaseModel):
+        return dict.fromkeys(name for name, field in kind.__pydantic_fields__.items() if not field.exclude)
+    return dict.fromkeys(field.name for field in dataclasses.fields(kind)) if dataclasses.is_dataclass(kind) else None
 
 
 def get_class(value: Any) -> type:
@@ -84,9 +108,7 @@ def get_class(value: Any) -> type:
 
 def _pair_parts(before: Any, after: Any, schema: AnnotationSchema) -> Pairs | None:
     """Return the corresponding parts of two values, or None unless they are containers of the same shape."""
-    if type(after) in JSON_SCALAR_TYPES:
-        return None
-    if isinstance(after, list | tuple | deque | set | frozenset):
+    if isinstance(after, _COLLECTION_TYPES):
         return _pair_items(before, after)
     fields = get_fields(after)
     if fields is None:
@@ -94,7 +116,7 @@ def _pair_parts(before: Any, after: Any, schema: AnnotationSchema) -> Pairs | No
         return _pair_keys(before, after, schema) if is_mapping and isinstance(before, Mapping) else None
     if type(before) is dict and "root" not in fields:  # The common case.
         return _pair_with_fields(before, after, fields, schema)
-    if get_class(before) is get_class(after):
+    if type(before) is type(after) or get_class(before) is get_class(after):
         return [(name, part, fields.get(name)) for name, part in (get_fields(before) or {}).items()]
     if isinstance(after, RootModel):
         return [("root", before, after.root)]
@@ -150,8 +172,11 @@ def _pair_with_fields(
     pairs = []
     undeclared = []
     for key in given:
-        name = key if key in fields else find_field_name(key, fields, schema.names_by_key)
-        if name:
+        if key in fields:
+            pairs.append((key, given[key], fields[key]))
+        elif key in (UNSET_KEY, DEFAULTS_KEY):
+            continue
+        elif name := find_field_name(key, fields, schema.names_by_key):
             pairs.append((key, given[key], fields[name]))
         elif not _loses_nothing_without(key, given, record, fields, schema):
             undeclared.append(key)
@@ -173,7 +198,7 @@ def _loses_nothing_without(
     key: str, given: Mapping[Any, Any], record: Any, fields: Mapping[str, Any], schema: AnnotationSchema
 ) -> bool:
     """Return True if a key that fills no stored field is nevertheless provided for, or was not set by the submitter."""
-    if key in (UNSET_KEY, DEFAULTS_KEY) or (key in list_unset_keys(given) and _has_nothing_set(given[key])):
+    if key in list_unset_keys(given) and _has_nothing_set(given[key]):
         return True
     declared = {
         **getattr(type(record), "__pydantic_fields__", {}),  # These include the excluded fields,
