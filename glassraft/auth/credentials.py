@@ -13,7 +13,7 @@ from typing import Final
 from glassraft.auth.accounts import SECRETS_ENV_VAR, AccountsFile
 from glassraft.config import Config
 from glassraft.errors import ConfigError
-from glassraft.rpc.authorization import ANY_ACCOUNT, AccessPolicy, AccessRight, Account
+from glassraft.rpc.authorization import ANY_ACCOUNT, UNAUTHENTICATED_HTTP_PATHS, AccessPolicy, AccessRight, Account
 from glassraft.rpc.client_credentials import ClientCredentials, NodeAddressesAndCredentials, encode_basic_auth_token
 from glassraft.rpc.tls import CA_FILE_NAME, make_server_context
 from glassraft.util.file_ownership import explain_os_error
@@ -136,9 +136,6 @@ _RPC_METHODS_BY_ACCESS_RIGHTS: Final[Mapping[tuple[AccessRight, ...], str]] = {
     _ADMIN_RIGHTS: "AddServer RemoveServer TransferLeadership SetCluster QuietWorker MakeBackup ReadBackup",
     ("faults",): "SetLinks SubmitSlowly HoldSubmission",
 }
-
-UNAUTHENTICATED_HTTP_PATHS: Final = frozenset({"/healthz", "/readyz"})
-"""HTTP health check paths that need no authentication, because the supervisors that poll them have no secret."""
 
 ACCESS_RIGHTS_BY_ENDPOINT: Final[Mapping[str, tuple[AccessRight, ...]]] = {
     what: rights for rights, methods in _RPC_METHODS_BY_ACCESS_RIGHTS.items() for what in methods.split()

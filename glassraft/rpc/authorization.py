@@ -21,6 +21,9 @@ DEFAULT_RIGHTS: Final[tuple[AccessRight, ...]] = ("admin",)
 ANY_ACCOUNT: Final[tuple[AccessRight, ...]] = ()
 """The rights for a method that requires only a valid name and secret."""
 
+UNAUTHENTICATED_HTTP_PATHS: Final = frozenset({"/healthz", "/readyz"})
+"""HTTP health check paths that need no authentication, because the supervisors that poll them have no secret."""
+
 MAX_UNAUTHORISED_CALLERS_LOGGED: Final = 100
 """Maximum number of distinct callers to log a warning about while access control is not enforced."""
 
@@ -97,6 +100,9 @@ class AccessPolicy:
         self.tolerated_violations = 0
         """Number of unauthorised requests that were served only because access control is not enforced yet."""
         self._warned_callers: set[tuple[str, frozenset[str]]] = set()
+
+    def requires_secret(self) -> bool:
+        return self._is_strict and self._accounts() is not None
 
     def denial_reason(
         self, resource: str, token: bytes | None, *, uses_tls: bool, host: str, is_served: bool = True

@@ -10,8 +10,10 @@ from functools import partial
 from typing import TYPE_CHECKING, cast
 from xmlrpc.server import SimpleXMLRPCRequestHandler
 
+from glassraft.rpc.authorization import UNAUTHENTICATED_HTTP_PATHS
 from glassraft.rpc.call_context import CURRENT_CALLER
 from glassraft.rpc.connection import ServerConnection
+from glassraft.rpc.dns_rebinding import is_browser_with_foreign_host
 from glassraft.rpc.fast_http import REQUEST_HEADER_PATTERN
 from glassraft.rpc.http_get_response_types import Page
 from glassraft.util.non_raising_logging import log_exception, log_warning
@@ -168,7 +170,9 @@ class RpcRequestHandler(SimpleXMLRPCRequestHandler):
         """Serve the page that is registered for the request path, if the caller may access it."""
         path = self.path.partition("?")[0]
         render = self.rpc_server.pages.get(path)
-        if render and (reason := self.rpc_server.denial_reason(path)):
+        if render and self._may_be_dns_rebinding(path):
+            render = partial(Page, 403, "this node requires no secret, so a browser must open it by its IP address\n")
+        elif render and (reason := self.rpc_server.denial_reason(path)):
             render = partial(Page, 401, f"{reason}\n")
         error_page = Page(405 if path in self.rpc_paths else 404, f"there is no page at {path[:100]}\n")
         try:
@@ -192,6 +196,13 @@ class RpcRequestHandler(SimpleXMLRPCRequestHandler):
             self.wfile.write(body)
 
     do_HEAD = do_GET
+
+    def _may_be_dns_rebinding(self, path: str) -> bool:
+        return (
+            path not in UNAUTHENTICATED_HTTP_PATHS
+            and is_browser_with_foreign_host(self.headers, self.rpc_server.host)
+            and self.rpc_server.is_open_on_loopback()
+        )
 
     def log_message(self, format: str, *args: object) -> None:
         """Suppress request logging, because a node's log is reserved for problems that need attention."""

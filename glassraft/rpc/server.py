@@ -41,6 +41,7 @@ from glassraft.rpc.method_argument_checking import DeferredResponse, RpcMethod, 
 from glassraft.rpc.response_future import ResponseFuture
 from glassraft.rpc.tls import TlsSocket, is_tls_handshake
 from glassraft.rpc.xmlrpc_faults import Fault
+from glassraft.util import host_port
 from glassraft.util.bug_reports import describe_error, is_bug, unwrap
 from glassraft.util.non_raising_logging import log_exception, log_warning
 
@@ -102,6 +103,7 @@ class RpcServer(ThreadingMixIn, SimpleXMLRPCServer):
         self._on_warning = on_warning
         self._access_policy, self._tls = access_policy, tls
         self.name = name
+        self.host = host
         self.limits = limits or ServerLimits()
         self.pages = pages
         self.stopping = False
@@ -263,6 +265,11 @@ class RpcServer(ThreadingMixIn, SimpleXMLRPCServer):
         return self._access_policy.denial_reason(
             resource, caller.token, uses_tls=caller.uses_tls, host=caller.host, is_served=is_served
         )
+
+    def is_open_on_loopback(self) -> bool:
+        """Return True if the server needs no secret, and relies on being unreachable from other hosts."""
+        requires_secret = self._access_policy is not None and self._access_policy.requires_secret()
+        return not requires_secret and host_port.is_loopback(str(self.server_address[0]))
 
     def system_listMethods(self) -> list[str]:
         """Return the names of all RPC methods."""

@@ -16,7 +16,7 @@ from glassraft.auth.accounts import AccountsFile, parse_accounts
 from glassraft.auth.secret_generation import create_secrets_file, rotate_account_secret
 from glassraft.config.reader import parse
 from glassraft.errors import ConfigError
-from glassraft.rpc.authorization import AccessPolicy, AccountAuthenticator
+from glassraft.rpc.authorization import UNAUTHENTICATED_HTTP_PATHS, AccessPolicy, AccountAuthenticator
 from glassraft.rpc.client import Connection
 from glassraft.rpc.client_credentials import ClientCredentials, encode_basic_auth_token
 from glassraft.rpc.http_get_response_types import Page
@@ -49,10 +49,7 @@ def serve(tmp_path: Path) -> Iterator[Serve]:
     def start(**options: Any) -> RpcServer:
         accounts = AccountsFile(tmp_path / "secrets.json")
         policy = AccessPolicy(
-            accounts,
-            credentials.ACCESS_RIGHTS_BY_ENDPOINT,
-            open_pages=credentials.UNAUTHENTICATED_HTTP_PATHS,
-            **options,
+            accounts, credentials.ACCESS_RIGHTS_BY_ENDPOINT, open_pages=UNAUTHENTICATED_HTTP_PATHS, **options
         )
         pages = {"/metrics": lambda: Page(200, "figures\n"), "/healthz": lambda: Page(200, "ok\n")}
         server = RpcServer("127.0.0.1", 0, access_policy=policy, pages=pages)
