@@ -245,6 +245,7 @@ class SoakTest:
         self.config: dict[str, object] = {
             "nodes": [{"id": id, "host": f"{NETWORK}{id}", "port": PORT} for id in self.members],
             "folders": {"data": "/var/lib/glassraft/data", "logs": "/var/lib/glassraft/logs"},
+            "access": "offered",  # The cluster has no secrets at first.
         }
         self._distribute_config(*self.hosts)
         self.load = Load(self._client_dir / "config.json", directory / "sink.db")

@@ -6,18 +6,19 @@ Without a start mode, a node opens its existing files. arguments.py has an examp
 import argparse
 import sys
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 
 from glassraft.auth.credentials import load_user_credentials
 from glassraft.config import Config, NodeAddress
 from glassraft.config.reader import load_with_student_raft
-from glassraft.errors import ConfigError
+from glassraft.errors import ConfigError, GlassraftError
 from glassraft.node.accept_damage import accept_damage
 from glassraft.node.address_change import apply_new_addresses_option, warn_if_addresses_are_ignored
 from glassraft.node.bootstrap import BootstrapHandshake, bootstrap_node
 from glassraft.node.data_owner import run_as_data_owner
 from glassraft.node.failed_start import log_failed_start
 from glassraft.node.forced_recovery import parse_lost_nodes, recover_as_single_node
+from glassraft.node.open_address import StartKind, reject_open_address
 from glassraft.node.os_limits import configure_malloc, raise_open_file_limit
 from glassraft.node.repair import NodeRepair
 from glassraft.node.saved_node_count import apply_saved_node_count
@@ -25,9 +26,11 @@ from glassraft.node.shutdown import ShutdownRequest, install_signal_handlers, sh
 from glassraft.node.student_raft import describe_raft, reject_options
 from glassraft.node.terminal_log import print_on_terminal
 from glassraft.raft.configuration import Address
+from glassraft.rpc.sockets import AddressNotAvailable
 from glassraft.storage.expected_tables import check_write_statements
 from glassraft.storage.node_files import NodeFiles
 from glassraft.storage.snapshot_file import remove_database
+from glassraft.storage.stored_membership import read_stored_membership
 from glassraft.storage.unused_files import is_unchanged_since_creation
 from glassraft.util.breakpoints import handle_breakpoints
 from glassraft.util.build_id import compute_build_id
@@ -81,6 +84,28 @@ def check_options(config: Config, options: argparse.Namespace) -> None:
         raise ConfigError("--accept-damage needs this node's existing files: omit --new and --join")
 
 
+def check_access(config: Config, options: argparse.Namespace) -> None:
+    """Reject an open network address before any file changes. `NodeRepair` checks the final address again."""
+    kind: StartKind = "new cluster"
+    if config.has_run_before(options.id):
+        kind = "has data"
+    elif options.join:
+        kind = "joining"
+    with suppress(AddressNotAvailable):  # The start mode reports it, with its own remedy.
+        reject_open_address(config, _predict_host(config, options), kind)
+
+
+def _predict_host(config: Config, options: argparse.Namespace) -> str:
+    """Return the host from the command line, from config.json, or from the files of a node that has joined."""
+    if options.host and (options.join or options.recover or options.accept_damage):
+        return str(options.host)
+    addresses = config.addresses()
+    if options.id not in addresses and not options.join and config.raft_file(options.id).exists():
+        with suppress(GlassraftError):  # The node reports or repairs that when it opens the file.
+            addresses = read_stored_membership(config.raft_file(options.id)).load_addresses()
+    return addresses[options.id][0] if options.id in addresses else "127.0.0.1"
+
+
 class Startup:
     """The steps from a node's command line to its open files, and what a start mode must do after that."""
 
@@ -95,6 +120,7 @@ class Startup:
         with self.log_failure():
             run_as_data_owner(config, options.id, backup=options.backup, port=options.port)
         self.config = config = apply_saved_node_count(config, options.id)
+        check_access(config, options)
         for warning in () if options.supervised else config.warnings:  # cluster.py has already logged them
             log_warning(f"n{options.id}: {warning}")
         if options.new_once and not config.has_run_before(options.id):
