@@ -1,13 +1,17 @@
 """Tests of the sample tasks in jobs.py."""
 
 import json
+import stat
 import struct
+import sys
+import tempfile
 import zlib
 from pathlib import Path
 
 import pytest
 
 import jobs
+from glassraft import GiveUp
 from glassraft.tasks.registry import TASKS
 
 
@@ -34,10 +38,48 @@ def test_primes_is_correct_across_sieve_segment_boundary() -> None:
     assert jobs.primes(1, edge - 1) + jobs.primes(edge, 2 * edge) == whole == 43_390
 
 
-def test_word_count_ignores_case_and_punctuation(tmp_path: Path) -> None:
-    file = tmp_path / "text"
+@pytest.fixture
+def checkout(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
+    """A directory that the tasks take for both the checkout and the temporary directory."""
+    (tmp_path / "docs").mkdir()
+    (tmp_path / "secrets.json").write_text("private", encoding="utf-8")
+    monkeypatch.setattr(jobs, "__file__", str(tmp_path / "jobs.py"))
+    monkeypatch.setattr(tempfile, "tempdir", str(tmp_path))
+    return tmp_path
+
+
+def test_word_count_ignores_case_and_punctuation(checkout: Path) -> None:
+    file = checkout / "docs" / "fish.md"
     file.write_text("One fish, two fish.\nRed fish -- blue (fish)!\n", encoding="utf-8")
-    assert jobs.word_count(str(file), 2) == {"lines": 2, "words": 9, "most_common": [("fish", 4), ("one", 1)]}
+    assert jobs.word_count("docs/fish.md", 2) == {"lines": 2, "words": 8, "most_common": [("fish", 4), ("one", 1)]}
+
+
+@pytest.mark.parametrize("name", ["secrets.json", "docs/../secrets.json", "{}/secrets.json", "docs", "docs/missing.md"])
+def test_word_count_rejects_a_file_that_is_not_a_page_of_the_manual(checkout: Path, name: str) -> None:
+    with pytest.raises(GiveUp, match="reads only pages of the manual"):
+        jobs.word_count(name.format(checkout))
+
+
+@pytest.mark.skipif(sys.platform == "win32", reason="needs symbolic links")
+def test_word_count_follows_no_link_out_of_the_manual(checkout: Path) -> None:
+    (checkout / "docs" / "link.md").symlink_to(checkout / "secrets.json")
+    with pytest.raises(GiveUp, match="reads only pages of the manual"):
+        jobs.word_count("docs/link.md")
+
+
+def test_mandelbrot_can_be_repeated_and_leaves_one_file(checkout: Path) -> None:
+    assert jobs.mandelbrot(8, 8) == jobs.mandelbrot(8, 8)
+    assert sorted(path.suffix for path in checkout.iterdir()) == ["", ".json", ".png"]
+
+
+@pytest.mark.skipif(sys.platform == "win32", reason="needs symbolic links")
+def test_mandelbrot_does_not_write_through_a_link_with_its_name(checkout: Path) -> None:
+    picture = Path(str(jobs.mandelbrot(8, 8)["path"]))
+    picture.unlink()
+    picture.symlink_to(checkout / "secrets.json")
+    jobs.mandelbrot(8, 8)
+    assert (checkout / "secrets.json").read_text(encoding="utf-8") == "private"
+    assert picture.lstat().st_mode == stat.S_IFREG | 0o600
 
 
 def test_pi_estimate_is_deterministic_and_close() -> None:
@@ -45,9 +87,9 @@ def test_pi_estimate_is_deterministic_and_close() -> None:
     assert abs(jobs.pi(20_000, seed=1) - 3.14159) < 0.05
 
 
-def test_mandelbrot_writes_valid_png(tmp_path: Path) -> None:
-    file = tmp_path / "m.png"
-    result = jobs.mandelbrot(str(file), 64, 48, 20)
+def test_mandelbrot_writes_valid_png(checkout: Path) -> None:
+    result = jobs.mandelbrot(64, 48, 20)
+    (file,) = checkout.glob("*.png")
     data = file.read_bytes()
     assert result == {"path": str(file), "bytes": len(data)}
     assert data.startswith(b"\x89PNG\r\n\x1a\n")

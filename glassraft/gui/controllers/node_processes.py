@@ -33,9 +33,9 @@ NEW_NODE_START_TIMEOUT_S = 120.0
 
 SAMPLE_JOB_SPECS = [
     ("primes", [1, 200_000]),
-    ("word_count", [__file__]),
+    ("word_count", ["docs/glossary.md"]),
     ("pi", [300_000]),
-    ("mandelbrot", ["", 320, 240]),
+    ("mandelbrot", [320, 240]),
     ("collatz", [50_000]),
     ("sorting_race", [1_000]),
     ("flaky", [0.5]),
