@@ -76,7 +76,8 @@ def _format_secrets_file(rows: Mapping[str, Any]) -> str:
 def _write_atomically(path: Path, text: str, mode: int = 0o600) -> None:
     """Replace a file atomically, since running nodes may read it. Only the owner has access until `mode` is applied.
 
-    Symbolic links are followed, and root preserves the owner, because nodes often run as another user.
+    Symbolic links are followed. An existing file keeps its mode, and root preserves the owner, because nodes often
+    run as another user.
     """
     target = path.resolve()
     try:
@@ -89,7 +90,7 @@ def _write_atomically(path: Path, text: str, mode: int = 0o600) -> None:
         if sys.platform != "win32":
             if target.exists() and os.geteuid() == 0:
                 os.chown(name, target.stat().st_uid, target.stat().st_gid)
-            os.chmod(name, mode)
+            os.chmod(name, target.stat().st_mode if target.exists() else mode)
         os.replace(name, target)
     except OSError as error:
         Path(name).unlink(missing_ok=True)

@@ -16,6 +16,7 @@ from weakref import WeakSet
 
 from glassraft.storage.node_identity import FileInUse, open_sqlite_connection, translate_storage_errors
 from glassraft.storage.sqlite_pages import LOCK_BYTE_OFFSET
+from glassraft.util.private_files import create_if_missing
 
 if sys.platform != "win32" and sys.platform != "emscripten":  # Windows ties every lock to a descriptor.
     import fcntl
@@ -47,11 +48,13 @@ class QueueLock:
         self._opened = ExitStack()
         with self._opened, translate_storage_errors(lock):
             try:
-                # This lock is portable, and earlier releases know no other.
+                # This lock is portable, and earlier releases know no other. Whoever can read a lock file can hold it.
+                create_if_missing(lock, like=file)
                 connection = self._opened.enter_context(closing(open_sqlite_connection(lock)))
                 connection.execute("PRAGMA locking_mode = EXCLUSIVE")
                 connection.execute("BEGIN EXCLUSIVE")
                 if sys.platform != "win32" and sys.platform != "emscripten":
+                    create_if_missing(lock.with_suffix(".flock"), like=file)
                     fcntl.flock(self._open(lock.with_suffix(".flock"), "ab"), fcntl.LOCK_EX | fcntl.LOCK_NB)
             except (sqlite3.OperationalError, BlockingIOError):
                 raise FileInUse(

@@ -7,6 +7,7 @@ import contextlib
 import json
 import math
 import os
+import sys
 import time
 from collections.abc import Iterable, Iterator
 from operator import itemgetter
@@ -16,6 +17,8 @@ from typing import Final
 from glassraft.events.merge import merge_by_time
 from glassraft.events.reader import Event, parse_events
 from glassraft.events.rotating_log_files import LAUNCHER_FILE_NAME
+from glassraft.util.file_ownership import find_other_owner
+from glassraft.util.private_files import private_opener
 
 _get_mono: Final = itemgetter("mono")
 _get_times: Final = itemgetter("mono", "ts")
@@ -25,13 +28,18 @@ def record_launcher_event(directory: Path, node: int, pid: int, kind: str, ts: f
     """Append a `fault` event about a node's process. Disk errors are ignored, because the log is only diagnostic."""
     event = {"ts": ts, "mono": time.monotonic(), "clock": 0, "node": node, "seq": 0, "event": "fault"}
     line = json.dumps(event | {"process": pid, "kind": kind, "text": text}, separators=(",", ":"))
-    with contextlib.suppress(OSError), open(directory / LAUNCHER_FILE_NAME, "ab", opener=_open_unless_link) as file:
-        file.write(f"{line}\n".encode())
+    path = directory / LAUNCHER_FILE_NAME
+    with contextlib.suppress(OSError):
+        with contextlib.suppress(FileExistsError), open(path, "xb", opener=private_opener) as new:
+            if sys.platform != "win32" and (owner := find_other_owner(directory)) is not None:
+                os.fchown(new.fileno(), owner, -1)  # The nodes' user reads it together with their events.
+        with open(path, "ab", opener=_open_unless_link) as file:
+            file.write(f"{line}\n".encode())
 
 
 def _open_unless_link(path: str, flags: int) -> int:
     """Open a file, but no symbolic link: the launcher may run as root in a directory of the nodes' user."""
-    return os.open(path, flags | getattr(os, "O_NOFOLLOW", 0), 0o644)
+    return private_opener(path, flags | getattr(os, "O_NOFOLLOW", 0))
 
 
 def merge_with_launcher_events(directory: Path, streams: Iterable[Iterable[Event]]) -> Iterator[Event]:

@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from glassraft.errors import StorageError
+from glassraft.util.private_files import DIRECTORY_MODE, copy_permissions, private_opener
 
 _READ_CHUNK_BYTES = 64 * 1024
 BYTES_BETWEEN_FILE_MOVED_CHECKS = 64 * 1024
@@ -61,6 +62,8 @@ class RotatingFile:
         self.size = 0
         self._max_rotated_files = max(keep, 0)
         self._descriptor: int | None = None
+        self._rotated_status: os.stat_result | None = None
+        """The status of the file that was rotated last, whose permissions its successor keeps."""
         self._next_check_size = self._bytes_between_checks = bytes_between_checks
 
     def append(self, data: bytes) -> None:
@@ -89,6 +92,8 @@ class RotatingFile:
     def rotate(self) -> None:
         """Continue in a new file. The old ones are renamed, unless another program has already rotated this one."""
         is_rotated = self._is_rotated_externally()
+        if self._descriptor is not None:
+            self._rotated_status = os.fstat(self._descriptor)
         self.close()
         if not is_rotated:
             self._shift_files()
@@ -131,9 +136,12 @@ class RotatingFile:
             self.size = self._next_check_size = size
 
     def _open(self) -> None:
-        self.path.parent.mkdir(parents=True, exist_ok=True)
+        self.path.parent.mkdir(DIRECTORY_MODE, parents=True, exist_ok=True)
+        is_new = not self.path.exists()
         flags = os.O_RDWR | os.O_CREAT | os.O_APPEND | getattr(os, "O_BINARY", 0)
-        self._descriptor = os.open(self.path, flags, 0o644)
+        self._descriptor = private_opener(self.path, flags)
+        if is_new and self._rotated_status is not None:
+            copy_permissions(self._rotated_status, self._descriptor)
         self.size = os.fstat(self._descriptor).st_size
         self._next_check_size = self.size + self._bytes_between_checks
 

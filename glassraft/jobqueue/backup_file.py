@@ -20,6 +20,7 @@ from glassraft.jobqueue import payload_checksums
 from glassraft.jobqueue.machine import schema
 from glassraft.jobqueue.machine.state_machine_versions import LATEST_STATE_MACHINE_VERSION
 from glassraft.util.fsync import sync_directory, sync_file
+from glassraft.util.private_files import keep_permissions, private_opener
 from glassraft.util.suggested_commands import format_command
 
 BACKUP_FORMAT_VERSION: Final = 1
@@ -67,7 +68,7 @@ class Backup:
     def copy_to(self, target: Path) -> None:
         """Copy the database to `target` without syncing it. Raise `BadBackup` if its checksum does not match."""
         try:
-            with _raise_as_bad_backup(self.path), target.open("wb") as copy:
+            with _raise_as_bad_backup(self.path), open(target, "wb", opener=private_opener) as copy:
                 copy.writelines(self._read_chunks())
         except BadBackup:
             target.unlink(missing_ok=True)
@@ -134,6 +135,7 @@ def write(path: Path, content: Iterable[bytes], sha256: str, made_ms: int, relea
                 raise BadBackup("the backup was corrupted in transit (SHA-256 checksum mismatch): take it again")
             _verify_before_replacing(temporary, path)
             sync_file(temporary)
+            keep_permissions(target, temporary)
             temporary.replace(target)
             sync_directory(target.parent)
     except BaseException:

@@ -14,6 +14,7 @@ from glassraft.narration.job_narrator import JobNarrator
 from glassraft.narration.log_filter import LogFilter
 from glassraft.narration.log_narrator import LogLine, LogNarrator
 from glassraft.util.console import escape_to_single_line
+from glassraft.util.private_files import private_opener
 
 POLL_INTERVAL_S: Final = 0.2
 
@@ -142,7 +143,7 @@ def _format_as_json(line: LogLine) -> str:
 def write_readable_log(event_file: Path, node: int) -> Path:
     """Write a node's log as sentences to a text file next to its event file, and return the text file's path."""
     path = event_file.with_suffix(".txt")
-    with path.open("w", encoding="utf-8") as output:
+    with open(path, "w", encoding="utf-8", opener=private_opener) as output:
 
         def warn(text: str) -> None:
             print(escape_to_single_line(f"warning: {text}"), file=output)

@@ -19,6 +19,7 @@ from glassraft.replica.loop_inputs import BackgroundWorkFailed, Input, SnapshotT
 from glassraft.storage import snapshot_file
 from glassraft.storage.node_identity import DamagedFile, DiskFailed, Identity
 from glassraft.storage.snapshot_file import CreatedSnapshot, SnapshotPaths
+from glassraft.util.private_files import keep_permissions
 
 STOP_TIMEOUT_S = 5.0
 """Seconds that a stopping node waits for background work. Unfinished work is safe to abandon."""
@@ -166,6 +167,7 @@ class SnapshotManager:
         if target.exists() or target == self._suspect_queue:  # The Raft file still names that file.
             target = self._names.alternative_snapshot_path(snapshot.last.index)
         snapshot_file.remove_database(target)
+        keep_permissions(self._queue.database_path, incoming.path)
         snapshot_file.rename_durably(incoming.path, target)
         self._incoming = None
         return target.name, incoming.configuration

@@ -11,12 +11,14 @@ import sys
 import zlib
 from array import array
 from collections.abc import Iterable
+from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Final, NamedTuple
 
 from glassraft.storage.node_identity import fetch_required_row
 from glassraft.util.fsync import open_with_retry, sync_directory, sync_file
+from glassraft.util.private_files import copy_permissions
 
 SUFFIX: Final = "-checksums"
 
@@ -93,6 +95,9 @@ class ChecksumFile:
             changed_pages = range(1, len(self.checksums) + 1, _BLOCK_PAGES)
         block_bytes = _BLOCK_PAGES * _CRC.size
         with body, os.fdopen(open_with_retry(self.path, _OPEN_FLAGS), "wb") as file:
+            if is_new:
+                with suppress(FileNotFoundError):  # Like SQLite's own side files, it follows the database.
+                    copy_permissions(os.stat(str(self.path).removesuffix(SUFFIX)), file.fileno())
             file.write(_CRC.pack(zlib.crc32(body, zlib.crc32(header))) + header)
             for block in sorted({(page - 1) // _BLOCK_PAGES for page in changed_pages}):
                 file.seek(_CRC.size + _HEADER.size + block * block_bytes)

@@ -42,6 +42,7 @@ from glassraft.storage.raft_store import RaftStore
 from glassraft.storage.snapshot_file import SnapshotPaths
 from glassraft.storage.transaction_count import read_transaction_count
 from glassraft.util.fsync import make_directory_durably, sync_directory
+from glassraft.util.private_files import create_if_missing
 from glassraft.util.suggested_commands import format_command
 
 DAMAGED_DIRECTORY: Final = "damaged"
@@ -233,6 +234,7 @@ def _keep(
 
 def _copy_whole_file(path: Path, target: Path) -> None:
     try:
+        create_if_missing(target)
         shutil.copyfile(path, target)
     except OSError:
         target.unlink(missing_ok=True)  # A partial copy would occupy the last free space.

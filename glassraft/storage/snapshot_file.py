@@ -29,6 +29,7 @@ from glassraft.storage.node_identity import (
 from glassraft.storage.queue_file import add_checksums_to_received_file
 from glassraft.storage.sqlite_files import measure_used_and_free_bytes
 from glassraft.util.fsync import sync_directory, sync_file
+from glassraft.util.private_files import create_if_missing, private_opener
 
 MIN_FREE_DISK_BYTES = 64 * 1024 * 1024
 """Disk space that must remain free after a snapshot is written, because the node stops if its own writes fail."""
@@ -91,6 +92,8 @@ def create(queue_file: Path, target: Path) -> CreatedSnapshot:
     try:
         with translate_storage_errors(queue_file), closing(open_read_only(queue_file)) as connection:
             check_free_space(measure_used_and_free_bytes(connection).used, target)
+            with translate_storage_errors(target):
+                create_if_missing(target)
             connection.execute("VACUUM INTO ?", (str(target),))
         with translate_storage_errors(target):
             with closing(open_sqlite_connection(target)) as connection:
@@ -125,7 +128,7 @@ def read_chunk(path: Path, offset: int, size: int) -> bytes:
 
 def write_chunk(path: Path, offset: int, data: bytes) -> None:
     """Write a snapshot chunk at `offset`. The file is not synced until `verify`. Raises `DiskFailed`."""
-    with translate_storage_errors(path), path.open("r+b" if offset else "wb") as file:
+    with translate_storage_errors(path), open(path, "r+b" if offset else "wb", opener=private_opener) as file:
         file.seek(offset)
         file.write(data)
 

@@ -18,6 +18,7 @@ from glassraft.storage.node_identity import (
 )
 from glassraft.storage.node_identity import open_read_only as open_read_only
 from glassraft.util.fsync import sync_directory
+from glassraft.util.private_files import create_if_missing
 
 
 @contextmanager
@@ -32,6 +33,7 @@ def new_database(path: Path, version: int = QUEUE_FILE_HEADER_VERSION) -> Iterat
         for name in (path.name, unfinished.name):  # Not every file with this prefix: a user may keep "queue.db.old".
             for suffix in ("", "-wal", "-wal.kept", "-shm", "-journal", "-checksums", "-count"):
                 path.with_name(name + suffix).unlink(missing_ok=True)
+        create_if_missing(unfinished)  # SQLite would make it public. Its side files get the same mode.
         with closing(open_sqlite_connection(unfinished)) as connection:
             connection.execute("PRAGMA synchronous = FULL")
             connection.execute("BEGIN")

@@ -17,6 +17,7 @@ from typing import BinaryIO, Final, NamedTuple
 from glassraft.storage.sqlite_pages import has_wal
 from glassraft.util.fsync import sync_directory, sync_file
 from glassraft.util.plurals import format_count
+from glassraft.util.private_files import create_if_missing
 
 SUFFIX: Final = "-count"
 
@@ -75,7 +76,8 @@ class TransactionCountWriter:
     def __init__(self, database: Path, count: TransactionCount) -> None:
         """Open or create the file, and write `count` durably."""
         self._path = path = count_file_path(database)
-        self._file = path.open("r+b" if path.exists() else "wb", buffering=0)
+        create_if_missing(path, like=database)
+        self._file = path.open("r+b", buffering=0)
         try:
             self.write(count)
             self.sync()

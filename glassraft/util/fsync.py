@@ -7,6 +7,8 @@ import time
 from contextlib import suppress
 from pathlib import Path
 
+from glassraft.util.private_files import DIRECTORY_MODE, FILE_MODE
+
 if sys.platform == "darwin":
     import fcntl
 
@@ -41,12 +43,12 @@ def sync_sqlite_wal(path: Path) -> None:
 
 
 def make_directory_durably(directory: Path) -> None:
-    """Create a directory and its missing parents so that they survive a power failure.
+    """Create a private directory and its missing parents so that they survive a power failure.
 
     An existing directory's entry is synced too, because it may have been created only just before.
     """
     new = [directory, *(parent for parent in directory.parents if not parent.exists())]
-    directory.mkdir(parents=True, exist_ok=True)
+    directory.mkdir(DIRECTORY_MODE, parents=True, exist_ok=True)
     for each in new:
         if not os.path.ismount(each):
             with suppress(PermissionError):  # an unreadable parent, which the system syncs eventually
@@ -57,7 +59,7 @@ def open_with_retry(path: Path, flags: int) -> int:
     """Open a file like `os.open`, but wait for a free descriptor if the process has run out of them."""
     while True:
         try:
-            return os.open(path, flags, 0o666)
+            return os.open(path, flags, FILE_MODE)
         except OSError as error:
             if error.errno not in (errno.EMFILE, errno.ENFILE):
                 raise

@@ -22,6 +22,7 @@ from glassraft.gui.scene import RenderContext, draw_panel
 from glassraft.gui.scene.overlays import verdict_banner
 from glassraft.gui.scene.render_context import WindowCapabilities
 from glassraft.gui.view_state import TabName, ViewState
+from glassraft.util.private_files import create_if_missing
 
 SEEK_TOLERANCE_S: Final = 0.001
 """Seconds by which a screenshot's time may lie outside the recording, since users see rounded times."""
@@ -72,6 +73,7 @@ def write_image(file: Path, title: str, size: tuple[int, int], theme: Theme, dra
         case _:
             raise GlassraftError(f"cannot write {file}: the file name must end in .svg or .png")
     try:
+        create_if_missing(file)  # The picture may show jobs.
         file.write_bytes(data)
     except OSError as error:
         raise GlassraftError(f"cannot write {file}: {error.strerror or error}") from error
