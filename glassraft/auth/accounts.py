@@ -13,6 +13,7 @@ from glassraft.errors import BadArgument, ConfigError
 from glassraft.rpc.authorization import ACCESS_RIGHTS, Account, AccountAuthenticator
 from glassraft.util import text_file_decoding
 from glassraft.util.non_raising_logging import log_warning
+from glassraft.util.suggested_commands import format_command
 
 SECRETS_ENV_VAR: Final = "GLASSRAFT_SECRETS"
 """The environment variable whose JSON content, if set, is used instead of the secrets file."""
@@ -75,6 +76,11 @@ def _file_fingerprint(path: Path) -> tuple[int, int, int, int] | None:
 
 def _read_accounts(path: Path) -> AccountAuthenticator:
     try:
+        if not path.exists():
+            raise ConfigError(
+                f"{path}: no such file. In a new clone of a project, run {format_command('init')} next to config.json "
+                "to create it. For an existing cluster, copy it from another node"
+            )
         text = text_file_decoding.read_text(path)
         if os.name == "posix" and stat.S_IMODE(path.stat().st_mode) & 0o077:
             raise ConfigError(f"{path}: the secrets file is accessible to other users; run chmod 600 {path}")

@@ -8,7 +8,7 @@ import os
 import ssl
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
-from typing import Final
+from typing import Any, Final
 
 from glassraft.auth.accounts import SECRETS_ENV_VAR, AccountsFile
 from glassraft.config import Config
@@ -67,17 +67,42 @@ def load_peer_credentials(config: Config) -> ClientCredentials:
 
 
 def load_user_credentials(config: Config) -> ClientCredentials:
-    """Return credentials from GLASSRAFT_SECRET, or else those of the most privileged account in the secrets file."""
+    """Return credentials from GLASSRAFT_SECRET, or else those of the most privileged account in the secrets file.
+
+    If `config` requires secrets, the credentials refuse a node that has none.
+    """
     tokens = basic_auth_tokens_from_env()
+    refuses_open_nodes = config.secrets is not None and config.access == "required"
     has_accounts = SECRETS_ENV_VAR in os.environ or (config.secrets is not None and os.access(config.secrets, os.R_OK))
     if tokens or config.secrets is None or not has_accounts:
-        return _credentials_from_config(config, lambda: tokens)
+        hint = "" if tokens else _explain_missing_secrets(config)
+        return _credentials_from_config(
+            config, lambda: tokens, refuses_open_nodes=refuses_open_nodes, rejection_hint=hint
+        )
     accounts = AccountsFile(config.secrets)
 
     def rank(account: Account) -> int:
         return len(account.rights - {"peer"})
 
-    return _credentials_from_config(config, lambda: max(accounts().by_name.values(), key=rank).basic_auth_tokens())
+    return _credentials_from_config(
+        config,
+        lambda: max(accounts().by_name.values(), key=rank).basic_auth_tokens(),
+        refuses_open_nodes=refuses_open_nodes,
+        rejection_hint=_blame_other_project(config),
+    )
+
+
+def _explain_missing_secrets(config: Config) -> str:
+    if config.secrets is None:
+        return _blame_other_project(config)
+    return f"{config.secrets} is missing, or this user cannot read it"
+
+
+def _blame_other_project(config: Config) -> str:
+    """Return the likely reason why a cluster on this host rejects the credentials from `config`, or else ""."""
+    if not all(node.is_loopback for node in config.nodes):
+        return ""
+    return f"The running cluster probably belongs to another project: stop it, or change the ports in {config.path}"
 
 
 def load_cluster_endpoints(config: Config) -> NodeAddressesAndCredentials:
@@ -100,15 +125,15 @@ def credentials_from_environment(tokens: Sequence[bytes], *, uses_tls: bool) -> 
     return _make_credentials(Path(file) if file and uses_tls else None, lambda: tokens, uses_tls=uses_tls)
 
 
-def _credentials_from_config(config: Config, tokens: Callable[[], Sequence[bytes]]) -> ClientCredentials:
+def _credentials_from_config(
+    config: Config, tokens: Callable[[], Sequence[bytes]], **options: Any
+) -> ClientCredentials:
     ca_file = None if config.tls is None else config.tls / CA_FILE_NAME
     allow_plaintext = config.access == "offered"
-    return _make_credentials(ca_file, tokens, uses_tls=ca_file is not None, allow_plaintext=allow_plaintext)
+    return _make_credentials(ca_file, tokens, uses_tls=ca_file is not None, allow_plaintext=allow_plaintext, **options)
 
 
-def _make_credentials(
-    ca_file: Path | None, tokens: Callable[[], Sequence[bytes]], **options: bool
-) -> ClientCredentials:
+def _make_credentials(ca_file: Path | None, tokens: Callable[[], Sequence[bytes]], **options: Any) -> ClientCredentials:
     try:
         return ClientCredentials(tokens, ca_file=ca_file, **options)
     except OSError as error:

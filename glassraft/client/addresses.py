@@ -8,7 +8,8 @@ from typing import Final, TypeAlias
 from urllib.parse import unquote
 
 from glassraft.auth.credentials import basic_auth_tokens_from_env, credentials_from_environment, load_cluster_endpoints
-from glassraft.config import DEFAULT_PATH, load
+from glassraft.config import load
+from glassraft.config.reader import find_default_path, find_default_path_for_command
 from glassraft.errors import BadArgument, ConfigError
 from glassraft.rpc.client_credentials import NodeAddressesAndCredentials, encode_basic_auth_token
 from glassraft.util.suggested_commands import format_command
@@ -43,7 +44,7 @@ def _extract_host_and_port(match: re.Match[str]) -> tuple[str, int]:
     return match["host"].strip("[]"), int(match["port"])
 
 
-def default_cluster_location() -> str | Path:
+def default_cluster_location(*, for_command: bool = False) -> str | Path:
     """Return `GLASSRAFT_CLUSTER`, or else the path of the default config.json. Raise `BadArgument` without either.
 
     docs/config.md states this rule, which every command and script follows.
@@ -51,8 +52,9 @@ def default_cluster_location() -> str | Path:
     text = os.environ.get(CLUSTER_ENV_VAR)
     if text:
         return text
-    if DEFAULT_PATH.exists():
-        return DEFAULT_PATH
+    path = find_default_path_for_command() if for_command else find_default_path()
+    if path.exists():
+        return path
     raise BadArgument(
         "no cluster is specified: use --cluster FILE or --cluster HOST:PORT,HOST:PORT (in Python, JobQueue(...)), "
         f"set {CLUSTER_ENV_VAR}, or change to the directory that contains config.json. "
@@ -62,8 +64,9 @@ def default_cluster_location() -> str | Path:
 
 def default_config_path() -> Path:
     """Return the file that `GLASSRAFT_CLUSTER` names, or the default config.json if it is unset or holds addresses."""
-    location = parse_cluster_location(os.environ.get(CLUSTER_ENV_VAR) or os.fspath(DEFAULT_PATH))
-    return location if isinstance(location, Path) else DEFAULT_PATH
+    default = find_default_path_for_command()
+    location = parse_cluster_location(os.environ.get(CLUSTER_ENV_VAR) or os.fspath(default))
+    return location if isinstance(location, Path) else default
 
 
 def resolve_cluster(nodes: ClusterLocation | None) -> NodeAddressesAndCredentials:

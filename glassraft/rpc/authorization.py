@@ -9,7 +9,12 @@ from dataclasses import dataclass, field
 from types import MappingProxyType
 from typing import Final, Literal, get_args
 
-from glassraft.rpc.client_credentials import BAD_CREDENTIALS_MESSAGE, encode_basic_auth_token
+from glassraft.rpc.client_credentials import (
+    AUTHENTICATION_PROBE,
+    BAD_CREDENTIALS_MESSAGE,
+    NO_CREDENTIALS_MESSAGE,
+    encode_basic_auth_token,
+)
 from glassraft.util.non_raising_logging import log_warning
 
 AccessRight = Literal["peer", "client", "worker", "watch", "admin", "faults"]
@@ -116,7 +121,7 @@ class AccessPolicy:
         if not reason and resource in self._included_methods:
             included = self._included_methods[resource]
             reason = self._find_access_violation(included, self._rights[included], token, uses_tls)
-        if self._is_strict or not reason:
+        if self._is_strict or not reason or resource == AUTHENTICATION_PROBE:
             return reason
         self.tolerated_violations += 1
         # Warn separately about a node and a worker on the same host.
@@ -137,10 +142,7 @@ class AccessPolicy:
         if accounts is None:
             return ""
         if token is None:
-            return (
-                "this cluster requires authentication: use "
-                f"{'https' if self._needs_tls else 'http'}{CREDENTIALS_SYNTAX_HINT}"
-            )
+            return f"{NO_CREDENTIALS_MESSAGE}: use {'https' if self._needs_tls else 'http'}{CREDENTIALS_SYNTAX_HINT}"
         account = accounts.authenticate(token)
         if account is None:
             return BAD_CREDENTIALS_MESSAGE

@@ -19,7 +19,13 @@ from typing import Any, NamedTuple
 
 from glassraft.errors import GlassraftError
 from glassraft.rpc import sockets
-from glassraft.rpc.client_credentials import BAD_CREDENTIALS_MESSAGE, NO_CREDENTIALS, ClientCredentials
+from glassraft.rpc.client_credentials import (
+    AUTHENTICATION_PROBE,
+    BAD_CREDENTIALS_MESSAGE,
+    NO_CREDENTIALS,
+    NO_CREDENTIALS_MESSAGE,
+    ClientCredentials,
+)
 from glassraft.rpc.codec import MalformedMessage, decode_reply, encode_call
 from glassraft.rpc.fast_http import RESPONSE_HEADER_PATTERN, build_request
 from glassraft.rpc.tls import TlsFailed
@@ -41,6 +47,12 @@ _DELIVERY_CHECK_INTERVAL_S = 0.1
 """Seconds between checks of whether a full send buffer is draining."""
 
 _FAULT_BY_HTTP_STATUS = {413: "too_large", 503: "busy"}
+
+_OPEN_NODE_MESSAGE = (
+    "the node at {address} has no secrets, but config.json requires them. It probably belongs to another cluster, such "
+    "as that of `python cluster.py`: stop that cluster, or use other ports. If it is yours, restart it with this "
+    'config.json, or set "access": "offered" until you have'
+)
 
 
 class KeepWaitingPolicy(NamedTuple):
@@ -104,6 +116,7 @@ class Connection(xmlrpc.client.Transport):
         self._connect_timeout_s = connect_timeout_s
         self._socket: socket.socket | None = None
         self._is_closed_permanently = False
+        self._needs_probe = False
         self._owner_pid = 0
         self._secret_index = self._rejected_secrets = 0
         self._reader: io.BufferedReader | None = None
@@ -148,6 +161,7 @@ class Connection(xmlrpc.client.Transport):
             sock = self._access.connect(self.host, self.port, max(limit_s, 0.001))
         except OSError as error:
             raise self._make_error("cannot connect", error, sent=False) from error
+        self._needs_probe = self._access.refuses_open_nodes
         self._pending_sizes.clear()
         self._sent_bytes = self._completed_bytes = 0
         self._reader = _UnclosableReader(
@@ -169,8 +183,8 @@ class Connection(xmlrpc.client.Transport):
         """Call a method on the server and return its result.
 
         The call times out after `timeout_s` seconds (never, if None), or earlier if `silence` gives up. The TCP and
-        TLS handshakes of a new connection each have their own limit, of at most `timeout_s`. The timeout therefore
-        needs to cover only one round trip, and a silent server uses it up only once.
+        TLS handshakes and the probe of a new connection each have their own limit, of at most `timeout_s`. The timeout
+        therefore needs to cover only one round trip, and a silent server uses it up only once.
 
         With `max_duration_s`, progress in either direction extends the timeout, to allow for slow links. The whole
         call, including connecting, is then limited to the greater of the two values.
@@ -201,14 +215,38 @@ class Connection(xmlrpc.client.Transport):
         if self._socket is not None and self._is_socket_unusable(self._socket, now):
             self.close()
         self.connect(timeout_s)
+        if self._needs_probe:
+            self._set_deadline(now, timeout_s, max_duration_s)
+            self._refuse_open_node()
+        self._set_deadline(now, timeout_s, max_duration_s)
+        self._write(message, self._iter_request_chunks(message))
+        return self._receive_next_result()
+
+    def _set_deadline(self, started_at: float, timeout_s: float | None, max_duration_s: float) -> None:
         if timeout_s is None:
             self._deadline = self._deadline_extension = None
         else:
-            counted_from = now if max_duration_s else time.monotonic()
+            counted_from = started_at if max_duration_s else time.monotonic()
             self._deadline_extension = timeout_s, counted_from + max(timeout_s, max_duration_s)
             self._extend_deadline()
-        self._write(message, self._iter_request_chunks(message))
-        return self._receive_next_result()
+
+    def _refuse_open_node(self) -> None:
+        """Raise the fault `unauthorised` if the node has no secrets. This costs one round trip per connection.
+
+        Such a node accepts any secret, so the call itself would succeed in the wrong cluster.
+        """
+        try:
+            self._write(build_request(self.address, encode_call(AUTHENTICATION_PROBE, ())))
+            self._receive_next_result()
+        except Fault as fault:
+            if fault.name == "unauthorised":
+                self._needs_probe = False
+                return
+            if fault.name != "unknown_method":
+                self.close()
+                raise
+        self.close()
+        raise Fault.named("unauthorised", _OPEN_NODE_MESSAGE.format(address=self.address))
 
     def send(self, method: str, params: Sequence[Any]) -> int:
         """Send a pipelined call and return the number of bytes written. `receive` returns the results in order.
@@ -332,6 +370,9 @@ class Connection(xmlrpc.client.Transport):
         except Fault as fault:
             if fault.name == "unauthorised" and fault.message == BAD_CREDENTIALS_MESSAGE:
                 self._try_another_secret(fault)
+            is_stranger = fault.message.startswith((BAD_CREDENTIALS_MESSAGE, NO_CREDENTIALS_MESSAGE))
+            if fault.name == "unauthorised" and is_stranger and self._access.rejection_hint:
+                raise Fault.named(fault.name, f"{fault.message}. {self._access.rejection_hint}") from None
             raise
         except MalformedMessage as error:
             self.close()

@@ -18,6 +18,12 @@ from glassraft.util.non_raising_logging import log_warning
 BAD_CREDENTIALS_MESSAGE: Final = "the name or the secret is wrong"
 """The fault message for invalid credentials, as opposed to valid credentials with insufficient rights."""
 
+NO_CREDENTIALS_MESSAGE: Final = "this cluster requires authentication"
+"""The start of the fault message for a call without credentials."""
+
+AUTHENTICATION_PROBE: Final = "ProbeAuthentication"
+"""A method that no node serves. Called anonymously, its fault is `unauthorised` only if the node has secrets."""
+
 CA_FILE_ERROR_HINT: Final = "set GLASSRAFT_AUTHORITY to the certificate of the CA that signed it (authority.pem)"
 
 
@@ -36,6 +42,8 @@ class ClientCredentials:
         uses_tls: bool = False,
         ca_file: Path | None = None,
         allow_plaintext: bool = False,
+        refuses_open_nodes: bool = False,
+        rejection_hint: str = "",
     ) -> None:
         """Set up the credentials. Raises `OSError` if the CA certificate cannot be loaded.
 
@@ -44,7 +52,11 @@ class ClientCredentials:
                 If a token is rejected the next is tried, since a new secret reaches the nodes one at a time.
             ca_file: The CA certificate to trust, or None for the system's trust store.
             allow_plaintext: Fall back to plain HTTP if TLS fails, for use while a cluster migrates to TLS.
+            refuses_open_nodes: Send no call to a node that has no secrets, because it belongs to another cluster.
+            rejection_hint: The likely cause and the remedy if a node does not accept these credentials.
         """
+        self.refuses_open_nodes = refuses_open_nodes
+        self.rejection_hint = rejection_hint
         self._tokens, self._ca_file, self._allow_plaintext = tokens, ca_file, allow_plaintext
         self._tls = make_client_context(ca_file) if uses_tls else None
         self._warned_addresses: set[str] = set()
@@ -52,16 +64,20 @@ class ClientCredentials:
     def serialize(self) -> list[Any]:
         """Return the credentials as a JSON-compatible list, from which another process can restore them."""
         ca_file = str(self._ca_file) if self._ca_file else ""
-        return [[token.decode() for token in self._tokens()], self._tls is not None, ca_file, self._allow_plaintext]
+        tls_settings = [self._tls is not None, ca_file, self._allow_plaintext]
+        tokens = [token.decode() for token in self._tokens()]
+        return [tokens, *tls_settings, self.refuses_open_nodes, self.rejection_hint]
 
     @classmethod
     def deserialize(cls, row: Sequence[Any]) -> "ClientCredentials":
-        tokens, uses_tls, ca_file, allow_plaintext = row
+        tokens, uses_tls, ca_file, allow_plaintext, refuses_open_nodes, rejection_hint = row
         return cls(
             lambda: [token.encode() for token in tokens],
             uses_tls=uses_tls,
             ca_file=Path(ca_file) if ca_file else None,
             allow_plaintext=allow_plaintext,
+            refuses_open_nodes=refuses_open_nodes,
+            rejection_hint=rejection_hint,
         )
 
     def __reduce__(self) -> tuple[Any, ...]:

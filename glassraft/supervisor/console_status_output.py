@@ -7,7 +7,8 @@ import threading
 from collections import deque
 from collections.abc import Sequence
 
-from glassraft.config import DEFAULT_PATH, Config
+from glassraft.config import Config
+from glassraft.config.reader import find_default_path_for_command
 from glassraft.supervisor.leader_discovery import VoterPollResult
 from glassraft.supervisor.restartable_process import ProcessExit, describe_exit
 from glassraft.util import console, non_raising_logging
@@ -116,7 +117,7 @@ class ClusterStatusPrinter:
 
     def format_start_command(self, name: str) -> str:
         """Return the shell command that starts the named node manually."""
-        config = () if self.config.path == DEFAULT_PATH else ("--config", self.config.path)
+        config = () if self.config.path == find_default_path_for_command() else ("--config", self.config.path)
         return format_command("node --id", name[1:], *config)
 
     def print_child_process_line(self, name: str, line: str) -> None:

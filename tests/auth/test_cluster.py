@@ -57,9 +57,9 @@ def test_secrets_and_tls_can_be_enabled_without_losing_calls(make_cluster: MakeC
 NESTED_TASKS = """
 from pathlib import Path
 from glassraft import JobQueue, task
-from glassraft.client import addresses
+from glassraft.config import reader
 
-addresses.DEFAULT_PATH = Path(__file__).with_name("missing.json")  # Hide the checkout's config.json.
+reader.DEFAULT_PATH = Path(__file__).with_name("missing.json")  # Hide the checkout's config.json.
 queue = JobQueue()
 
 @task

@@ -17,11 +17,10 @@ from tests.support.scripts import ROOT
 
 
 @pytest.fixture(autouse=True)
-def installed_in_empty_directory(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def command_in_empty_directory(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
     monkeypatch.delenv("GLASSRAFT_CLUSTER", raising=False)
     monkeypatch.setattr(sys, "argv", ["glassraft"])
-    monkeypatch.setattr(init, "DEFAULT_PATH", Path("config.json"))
 
 
 def test_config_has_production_settings() -> None:
@@ -31,15 +30,15 @@ def test_config_has_production_settings() -> None:
     assert (config.raft.pre_vote, config.raft.quick_elections) == (True, True)
 
 
-@pytest.mark.parametrize(("kept", "written"), [("config.json", "tasks.py"), ("tasks.py", "config.json")])
-def test_existing_file_is_kept(kept: str, written: str, capsys: pytest.CaptureFixture[str]) -> None:
+@pytest.mark.parametrize("kept", ["config.json", "tasks.py"])
+def test_existing_file_is_kept(kept: str, capsys: pytest.CaptureFixture[str]) -> None:
     mine = '{"nodes": [{"id": 1, "host": "localhost", "port": 1}]}'
     Path(kept).write_text(mine)
     assert main(["init"]) == 0
     output = capsys.readouterr().out
-    assert (Path(kept).read_text(), Path(written).exists()) == (mine, True)
+    assert (Path(kept).read_text(), Path("config.json").exists()) == (mine, True)
     assert f"Kept {kept}" in output
-    assert ("submit greet" in output) == (written == "tasks.py")
+    assert "submit greet" not in output
 
 
 def test_each_project_gets_secrets_of_its_own_without_openssl(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
@@ -67,7 +66,7 @@ def test_second_run_changes_nothing() -> None:
 def test_clone_gets_the_missing_secrets_unless_other_hosts_have_them(host: str, is_written: bool) -> None:
     Path("config.json").write_text(init.CONFIG_TEXT.replace("127.0.0.1", host).replace("secrets.json", "team.json"))
     assert main(["init"]) == 0
-    assert (Path("team.json").exists(), Path("secrets.json").exists()) == (is_written, False)
+    assert set(os.listdir()) - {".gitignore", "config.json"} == ({"team.json"} if is_written else set())
     assert "/team.json" in Path(".gitignore").read_text().splitlines()
 
 

@@ -25,7 +25,7 @@ from glassraft import (
     task,
     using,
 )
-from glassraft.client import addresses, stalled_waits
+from glassraft.client import stalled_waits
 from glassraft.tasks import hooks
 from glassraft.tasks.default_queue import configured_queue, default_queue, use_worker_client_as_fallback
 from glassraft.testing import ManualClock, assert_submitted, drain, drain_async, isolated_queue
@@ -47,7 +47,7 @@ def closed_address(ports, monkeypatch):
 @pytest.fixture
 def no_cluster(tmp_path, monkeypatch):
     monkeypatch.delenv("GLASSRAFT_CLUSTER", raising=False)
-    monkeypatch.setattr(addresses, "DEFAULT_PATH", tmp_path / "config.json")
+    monkeypatch.setattr("glassraft.config.reader.DEFAULT_PATH", tmp_path / "config.json")
 
 
 @pytest.fixture(autouse=True)

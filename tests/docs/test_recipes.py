@@ -84,8 +84,8 @@ def test_loop(job_queue):
 }
 HIDE_CHECKOUT_CONFIG = """
 from pathlib import Path
-from glassraft.client import addresses
-addresses.DEFAULT_PATH = Path("config.json")
+from glassraft.config import reader
+reader.DEFAULT_PATH = Path("config.json")
 """
 TEST_PREAMBLE = """
 from glassraft.testing import assert_submitted, drain, drain_async

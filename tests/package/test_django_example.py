@@ -14,6 +14,7 @@ from typing import Any
 import pytest
 
 from glassraft import JobQueue
+from glassraft.config import load
 from tests.conftest import MakeCluster
 from tests.package.commands import clean_environment, run
 from tests.support.live_cluster import PortAllocator, eventually
@@ -66,10 +67,10 @@ def test_every_job_is_done_despite_a_database_restart_and_a_killed_leader(
 ) -> None:
     project = Path(shutil.copytree(ROOT / "examples" / "django_shop", tmp_path / "project"))
     database_port, web_port = ports.take(2)
-    cluster = make_cluster(3)
-    addresses = ",".join(f"127.0.0.1:{node.port}" for node in cluster.config.nodes)
+    assert run(python, "-m", "glassraft", "init", directory=project).returncode == 0
+    cluster = make_cluster(3, secrets=str(load(project / "config.json").secrets))
     environment = {"PGHOST": "127.0.0.1", "PGPORT": str(database_port), "PGUSER": USER, "PGDATABASE": "postgres"}
-    environment["GLASSRAFT_CLUSTER"] = addresses
+    environment["GLASSRAFT_CLUSTER"] = str(cluster.config.path)
     orders: list[int] = []
 
     def place_orders() -> None:
@@ -80,7 +81,7 @@ def test_every_job_is_done_despite_a_database_restart_and_a_killed_leader(
         return queue.list(state=state)["jobs"]
 
     with ExitStack() as stack:
-        queue = stack.enter_context(JobQueue(addresses))
+        queue = stack.enter_context(JobQueue(cluster.config.path))
         database = stack.enter_context(running_postgresql(database_port))
         for command in (["check", "--fail-level", "WARNING"], ["migrate"], ["makemigrations", "--check"]):
             process = run(python, "manage.py", *command, directory=project, **environment)

@@ -12,7 +12,7 @@ from tests.web.visitor import Visitor
 
 @pytest.fixture(autouse=True)
 def no_cluster(tmp_path, monkeypatch):
-    monkeypatch.setattr("glassraft.client.addresses.DEFAULT_PATH", tmp_path / "config.json")
+    monkeypatch.setattr("glassraft.config.reader.DEFAULT_PATH", tmp_path / "config.json")
     monkeypatch.delenv("GLASSRAFT_CLUSTER", raising=False)
 
 

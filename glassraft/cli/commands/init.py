@@ -12,7 +12,8 @@ from glassraft.auth.accounts import parse_accounts
 from glassraft.auth.secret_generation import create_secrets_file
 from glassraft.cli.options import CommandRegistry
 from glassraft.client.addresses import CLUSTER_ENV_VAR
-from glassraft.config import DEFAULT_PATH, Config, load
+from glassraft.config import Config, load
+from glassraft.config.reader import find_default_path_for_command
 from glassraft.errors import BadArgument, ConfigError
 from glassraft.util import text_file_decoding
 from glassraft.util.suggested_commands import format_command
@@ -50,22 +51,28 @@ PRIVATE_FILE_PATTERNS: Final = ("/tls*/*.key", "*.backup*", "queue.db*", ".queue
 
 
 def add_commands(commands: CommandRegistry) -> None:
-    commands.add("init", _init_command, "write a config.json, secrets and a sample tasks.py here, unless they exist")
+    commands.add("init", _init_command, "create a project here, or the secrets that a clone of one lacks")
 
 
 def _init_command(options: argparse.Namespace) -> None:
     if options.cluster or options.json:
         raise BadArgument("init accepts no options: change to the directory in which it should write config.json")
-    _create_file(CONFIG_FILE, CONFIG_TEXT.replace(SECRETS_FILE.name, _choose_secrets_file_name()))
+    is_new = _create_file(CONFIG_FILE, CONFIG_TEXT.replace(SECRETS_FILE.name, _choose_secrets_file_name()))
     try:
         config = load(CONFIG_FILE)
     except ConfigError as error:
         raise ConfigError(f"{error}. If the file belongs to another program, use another directory") from None
     _extend_gitignore(_list_private_patterns(config))  # First, so that the secrets never exist without it.
     _create_secrets(config)
+    if is_new:
+        _create_sample(config)
+
+
+def _create_sample(config: Config) -> None:
+    """Write a sample task, and print the commands that run it."""
     job = ("greet", "Ada") if _create_file(TASKS_FILE, TASKS_TEXT) else ("TASK", "ARG...")
-    # In a checkout, or with the variable set, the commands would otherwise select another cluster.
-    is_default = DEFAULT_PATH.absolute() == CONFIG_FILE.absolute() and not os.environ.get(CLUSTER_ENV_VAR)
+    # A checkout's scripts, and any command if the variable is set, would otherwise select another cluster.
+    is_default = find_default_path_for_command().resolve() == config.path and not os.environ.get(CLUSTER_ENV_VAR)
     files = ("--tasks", TASKS_FILE) if is_default else ("--tasks", TASKS_FILE, "--config", CONFIG_FILE)
     print(f"\nStart the nodes and a worker:\n    {format_command('cluster run --headless', *files)}")
     print(f"Then submit a job from a second terminal:\n    {format_command('submit', *job, *files, '--wait')}")

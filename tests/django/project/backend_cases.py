@@ -492,7 +492,7 @@ class Settings(TestCase):
 
     def test_missing_default_cluster_is_reported(self):
         with (
-            mock.patch("glassraft.client.addresses.DEFAULT_PATH", Path("missing.json")),
+            mock.patch("glassraft.config.reader.DEFAULT_PATH", Path("missing.json")),
             mock.patch.dict(os.environ, GLASSRAFT_CLUSTER=""),
             override_settings(TASKS=backend_with(CLUSTER=None, TIMEOUT=7)),
         ):
