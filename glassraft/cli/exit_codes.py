@@ -14,7 +14,7 @@ INTERRUPTED: Final = 130
 
 HELP_EPILOG: Final = """exit status:
   0    success; all awaited jobs succeeded
-  1    an awaited job is dead or cancelled, or `doctor` or `inspect` found a problem
+  1    an awaited job is dead or cancelled, or `doctor`, `inspect` or `backup` found a problem
   2    rejected: invalid arguments, unknown job or task, or invalid config.json
   3    the cluster is unreachable or has no quorum; jobs that were already submitted remain
   4    the outcome is unknown; check with `list` before you submit again

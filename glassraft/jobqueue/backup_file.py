@@ -18,6 +18,7 @@ from typing import Any, Final
 from glassraft.errors import StorageError
 from glassraft.jobqueue import payload_checksums
 from glassraft.jobqueue.machine import schema
+from glassraft.jobqueue.machine.cluster_ids import derive_log_index_to_job_id_offset
 from glassraft.jobqueue.machine.state_machine_versions import LATEST_STATE_MACHINE_VERSION
 from glassraft.util.fsync import sync_directory, sync_file
 from glassraft.util.private_files import keep_permissions, private_opener
@@ -39,6 +40,10 @@ _DAMAGE_ERRORS: Final = (sqlite3.Error, UnicodeDecodeError, payload_checksums.Da
 
 class BadBackup(StorageError):
     """The file is not a backup, is damaged or inaccessible, or was written by a newer Glassraft."""
+
+
+class BackupWrittenBeside(BadBackup):
+    """The destination holds a backup that may be another cluster's last copy, so the new one has another name."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -111,9 +116,9 @@ def _raise_as_bad_backup(path: Path) -> Any:
 def write(path: Path, content: Iterable[bytes], sha256: str, made_ms: int, release: str) -> Backup:
     """Write a backup atomically and durably from chunks of the queue's database.
 
-    An existing backup at `path` is replaced, and a symbolic link is followed. Raise `BadBackup` if `path` is
+    A related cluster's backup at `path` is replaced, and a symbolic link is followed. Raise `BadBackup` if `path` is
     another kind of file, if the content does not match `sha256` or is damaged, or if writing fails. An existing
-    backup is then left unchanged.
+    backup is then left unchanged. If it is an unrelated cluster's, write beside it and raise `BackupWrittenBeside`.
     """
     if path.exists():
         read(path)
@@ -135,14 +140,41 @@ def write(path: Path, content: Iterable[bytes], sha256: str, made_ms: int, relea
                 raise BadBackup("the backup was corrupted in transit (SHA-256 checksum mismatch): take it again")
             _verify_before_replacing(temporary, path)
             sync_file(temporary)
-            keep_permissions(target, temporary)
-            temporary.replace(target)
+            destination = _choose_destination(temporary, target)
+            keep_permissions(destination, temporary)
+            temporary.replace(destination)
             sync_directory(target.parent)
     except BaseException:
         with suppress(OSError):
             temporary.unlink()
         raise
+    if destination != target:
+        raise BackupWrittenBeside(
+            f"{path} was kept, because it is not recognisable as this cluster's backup. The new backup is "
+            f"{destination}. If the cluster has lost its data, restore the old backup; otherwise move or delete it"
+        )
     return Backup(path, size, sha256, made_ms, release)
+
+
+def _choose_destination(new: Path, target: Path) -> Path:
+    """Return `target`, unless it holds an unrelated cluster's backup.
+
+    A restore or a recovery changes the cluster's ID, but not the offset of its job IDs. The other name contains that
+    offset, so a nightly backup keeps replacing one file, and a third cluster does not replace it.
+    """
+    offset = _read_job_id_offset(new)
+    with suppress(*_DAMAGE_ERRORS, ValueError):  # A damaged backup may be another cluster's, too.
+        if not target.exists() or _read_job_id_offset(target) == offset:
+            return target
+    return target.with_name(f"{target.name}.cluster-{offset:x}")
+
+
+def _read_job_id_offset(path: Path) -> int:
+    with closing(_connect_read_only(path)) as connection:
+        (cluster_id,) = connection.execute("SELECT cluster_id FROM applied WHERE one = 1").fetchone() or (None,)
+    if not isinstance(cluster_id, str):
+        raise sqlite3.DatabaseError("it has no cluster ID")
+    return derive_log_index_to_job_id_offset(cluster_id)
 
 
 def _verify_before_replacing(temporary: Path, path: Path) -> None:

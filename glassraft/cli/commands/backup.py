@@ -6,13 +6,14 @@ from dataclasses import asdict
 from pathlib import Path
 from typing import Any, Final
 
+from glassraft.cli import exit_codes
 from glassraft.cli import options as args
 from glassraft.cli.format.cluster import format_size
 from glassraft.cli.format.jobs import format_table
-from glassraft.cli.format.output import print_as_json_or_text
+from glassraft.cli.format.output import print_as_json_or_text, print_notice
 from glassraft.cli.options import CommandRegistry
 from glassraft.jobqueue import backup_file
-from glassraft.jobqueue.backup_file import Backup
+from glassraft.jobqueue.backup_file import Backup, BackupWrittenBeside
 from glassraft.jobqueue.queries.reader import QueueReader
 from glassraft.util.progress_bar import Progress
 
@@ -25,14 +26,23 @@ def add_commands(commands: CommandRegistry) -> None:
     parser.add_argument("--check", action="store_true", help="verify an existing backup and summarise its contents")
 
 
-def _backup_command(options: argparse.Namespace) -> None:
+def _backup_command(options: argparse.Namespace) -> int:
     if options.check:
         backup = backup_file.read(options.file)
         backup.verify()
     else:
-        with args.open_queue(options) as queue, Progress("read", 100, in_percent=True, tty_only=True) as bar:
-            backup = queue.backup(options.file, lambda received, size: bar.set_completed_count(100 * received // size))
+        try:
+            backup = _download(options)
+        except BackupWrittenBeside as error:
+            print_notice(str(error))
+            return exit_codes.JOB_FAILED
     print_as_json_or_text(options, _summarise_backup(backup), _format_backup_summary)
+    return 0
+
+
+def _download(options: argparse.Namespace) -> Backup:
+    with args.open_queue(options) as queue, Progress("read", 100, in_percent=True, tty_only=True) as bar:
+        return queue.backup(options.file, lambda received, size: bar.set_completed_count(100 * received // size))
 
 
 def _summarise_backup(backup: Backup) -> dict[str, Any]:
