@@ -47,6 +47,9 @@ def double_now(number):
 OUTAGE_ERRORS = ("NoQuorum", "OutcomeUnknown")
 FAILING_VIEWS = "".join(f"@app.post('/{name}')\ndef raise_{name}(): raise {name}('outage')\n" for name in OUTAGE_ERRORS)
 
+ACCOUNTS = "def current_user_id(user: int): return user"
+"""A stand-in for the application's login, which takes the user from the query string."""
+
 APPLICATION_TESTS = {
     "shop.py": """
 from shop import app, queue, send_receipt
@@ -115,6 +118,7 @@ class Recipe:
         [source] = [each for each in find_examples(path) if each.startswith(f"# {file}\n")]
         [commands] = [each for each in find_examples(path, "sh") if each.startswith(program)]
         (self._directory / file).write_text(source + extra_source, encoding="utf-8")
+        (self._directory / "accounts.py").write_text(ACCOUNTS, encoding="utf-8")
         self.commands = commands.splitlines()
 
     def start(self, *commands: str) -> None:
@@ -263,10 +267,13 @@ def test_fastapi_tasks_share_the_client_that_a_hook_opens_and_errors_give_503_or
     assert [job.result(TIMEOUT_S) for job in jobs] == [f"/products/{number}" for number in range(3)]
 
     check_outage_gives_status_503(recipe)
-    job = queue.submit("later", delay="1d")
-    assert recipe.request("GET", f"/jobs/{job}") == (200, {"state": "scheduled"})
-    for id in ("m2d17bgg7esc00", "7", "%00", "%C3%A9", "x" * 1000):
-        assert recipe.request("GET", f"/jobs/{id}") == (404, {"detail": "no such job"})
+    own_job, other_job = (recipe.post(f"/products/7/quote?user={user}")["job"] for user in (1, 12))
+    assert [queue.job(id).result(TIMEOUT_S) for id in (own_job, other_job)] == ["/products/7"] * 2
+    assert recipe.request("GET", f"/jobs/{own_job}?user=1") == (200, {"state": "succeeded"})
+    assert recipe.request("GET", f"/jobs/{other_job}?user=12") == (200, {"state": "succeeded"})
+    job_without_owner = jobs[0].id
+    for id in (other_job, job_without_owner, "m2d17bgg7esc00", "7", "%00", "%C3%A9", "x" * 1000):
+        assert recipe.request("GET", f"/jobs/{id}?user=1") == (404, {"detail": "no such job"})
     assert "Traceback" not in recipe.stop()
 
 
@@ -292,7 +299,7 @@ def test_fastapi_answers_503_without_a_majority_and_the_retry_creates_one_job(
         status, body = recipe.request("POST", "/orders/7/invoice")
         assert status == 503
         assert body["error"] in ("OutcomeUnknown", "NoQuorum")
-        assert recipe.request("GET", f"/jobs/{earlier_job}") == (503, {"error": "NoQuorum"})
+        assert recipe.request("GET", f"/jobs/{earlier_job}?user=1") == (503, {"error": "NoQuorum"})
 
         cluster.restart(follower)
         job = request_until_accepted(7)

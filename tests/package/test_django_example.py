@@ -8,6 +8,7 @@ import venv
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from http.client import HTTPConnection
+from http.cookies import SimpleCookie
 from pathlib import Path
 from typing import Any
 
@@ -50,13 +51,17 @@ def running(command: list[Any], directory: Path, environment: dict[str, str]) ->
             process.terminate()
 
 
-def request(port: int, method: str, path: str, body: str | None = None) -> Any:
+def request(port: int, cookies: SimpleCookie, method: str, path: str, body: str | None = None) -> Any:
     """Return the JSON of the shop's response, or None if the server is not listening yet."""
     connection = HTTPConnection("127.0.0.1", port, timeout=60)
     try:
         with suppress(ConnectionRefusedError):
-            connection.request(method, path, body, {"Content-Type": "application/x-www-form-urlencoded"})
-            return json.load(connection.getresponse())
+            headers = {"Content-Type": "application/x-www-form-urlencoded"}
+            headers["Cookie"] = "; ".join(f"{each.key}={each.coded_value}" for each in cookies.values())
+            connection.request(method, path, body, headers)
+            response = connection.getresponse()
+            cookies.load(response.getheader("Set-Cookie", ""))
+            return json.load(response)
     finally:
         connection.close()
 
@@ -72,10 +77,11 @@ def test_every_job_is_done_despite_a_database_restart_and_a_killed_leader(
     environment = {"PGHOST": "127.0.0.1", "PGPORT": str(database_port), "PGUSER": USER, "PGDATABASE": "postgres"}
     environment["GLASSRAFT_CLUSTER"] = str(cluster.config.path)
     orders: list[int] = []
+    cookies = SimpleCookie()
 
     def place_orders() -> None:
         for _ in range(ORDERS_PER_PHASE):
-            orders.append(eventually(lambda: request(web_port, "POST", "/orders/", "cents=1000"), 60)["order"])
+            orders.append(eventually(lambda: request(web_port, cookies, "POST", "/orders/", "cents=1000"), 60)["order"])
 
     def jobs(state: str) -> list[Any]:
         return queue.list(state=state)["jobs"]
@@ -117,5 +123,5 @@ def test_every_job_is_done_despite_a_database_restart_and_a_killed_leader(
         eventually(lambda: len(jobs("succeeded")) == 2 * len(orders), 120)
         assert len(queue.list()["jobs"]) == 2 * len(orders) == 8 * ORDERS_PER_PHASE
         for order in orders:
-            assert request(web_port, "GET", f"/orders/{order}/") == {"confirmed": True, "total_cents": 1200}
+            assert request(web_port, cookies, "GET", f"/orders/{order}/") == {"confirmed": True, "total_cents": 1200}
         assert worker.poll() is None

@@ -1,6 +1,6 @@
 from django.db import transaction
 from django.forms import modelform_factory
-from django.http import JsonResponse
+from django.http import Http404, JsonResponse
 from django.shortcuts import get_object_or_404
 from django.views.decorators.http import require_POST
 
@@ -21,10 +21,15 @@ def place_order(request):
     order = form.save()
     submit_on_commit(write_invoice, order.pk)
     submit_on_commit(confirm_order, order.pk)
-    return JsonResponse({"order": order.pk}, status=201)
+    response = JsonResponse({"order": order.pk}, status=201)
+    response.set_signed_cookie(f"order-{order.pk}", "mine", path=f"{request.path}{order.pk}/", httponly=True)
+    return response
 
 
 def show_order(request, order_id):
+    """Show an order only to the visitor who placed it, because anyone can guess its ID."""
+    if not request.get_signed_cookie(f"order-{order_id}", default=None):
+        raise Http404
     order = get_object_or_404(Order, pk=order_id)
     invoice = Invoice.objects.filter(order=order).first()
     return JsonResponse({"confirmed": order.is_confirmed, "total_cents": invoice and invoice.total_cents})
