@@ -54,6 +54,7 @@ from glassraft.util import console
 from glassraft.util.breakpoints import handle_breakpoints
 from glassraft.util.console import quote_command
 from glassraft.util.host_process import is_hosted, restoring_settings_of_host
+from glassraft.util.secret_hiding import SecretHidingParser
 
 ROOT = Path(__file__).parent
 
@@ -327,7 +328,7 @@ def _make_exporter(arguments: argparse.Namespace, parser: argparse.ArgumentParse
 @restoring_settings_of_host()
 def main() -> int:
     """Run the command. Return 0 on success, 1 without a display, and 2 for invalid arguments or files."""
-    parser = argparse.ArgumentParser(description="Show a running, recorded or simulated Glassraft cluster in a window.")
+    parser = SecretHidingParser(description="Show a running, recorded or simulated Glassraft cluster in a window.")
     parser.add_argument(
         "--config",
         type=Path,

@@ -12,6 +12,7 @@ from glassraft.config import load
 from glassraft.config.reader import find_default_path, find_default_path_for_command
 from glassraft.errors import BadArgument, ConfigError
 from glassraft.rpc.client_credentials import NodeAddressesAndCredentials, encode_basic_auth_token
+from glassraft.util.secret_hiding import HIDDEN, may_contain_secret
 from glassraft.util.suggested_commands import format_command
 
 CLUSTER_ENV_VAR: Final = "GLASSRAFT_CLUSTER"
@@ -24,7 +25,7 @@ path. A string address can include a scheme and credentials: `https://NAME:SECRE
 
 _ADDRESS_PATTERN: Final = re.compile(
     r"(?:(?P<scheme>https?)://)?(?:(?P<name>[^\s:@/]+):(?P<secret>[^\s@/]*)@)?"
-    r"(?P<host>\[[^\]]+\]|[^\s/\\:@]+):(?P<port>\d{1,5})(?:/(?:RPC2)?)?"
+    r"(?P<host>\[[^\]@/]+\]|[^\s/\\:@]+):(?P<port>\d{1,5})(?:/(?:RPC2)?)?"
 )
 
 
@@ -86,14 +87,16 @@ def resolve_cluster(nodes: ClusterLocation | None) -> NodeAddressesAndCredential
     tokens = url_tokens[:1] or basic_auth_tokens_from_env()
     uses_tls = any(match["scheme"] == "https" for match in matches)
     return NodeAddressesAndCredentials(
-        [_parse_address(node) for node in addresses], credentials_from_environment(tokens, uses_tls=uses_tls)
+        [_parse_address(node, addresses) for node in addresses], credentials_from_environment(tokens, uses_tls=uses_tls)
     )
 
 
-def _parse_address(node: object) -> tuple[str, int]:
+def _parse_address(node: object, addresses: object) -> tuple[str, int]:
     match node:
-        case (str(host), int(port)):
+        case (str(host), int(port)) if not may_contain_secret(f"{host}:{port}"):
             return host, port
         case str(text) if len(found := _regex_match_address_list(text)) == 1:
             return _extract_host_and_port(found[0])
-    raise BadArgument(f'a node\'s address must be (host, port) or "HOST:PORT", not {str(node)[:60]!r}')
+    # A list that was split at a comma in a secret has a piece of that secret in each of two items.
+    shown = HIDDEN if may_contain_secret(str(addresses)) else repr(str(node)[:60])
+    raise BadArgument(f'a node\'s address must be (host, port) or "HOST:PORT", not {shown}')

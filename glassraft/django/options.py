@@ -57,7 +57,7 @@ class TaskWithOptions(tasks_api.Task):
 class BackendOptions:
     """The `OPTIONS` of one entry of the `TASKS` setting, where the names are in upper case."""
 
-    cluster: ClusterLocation | None = None
+    cluster: ClusterLocation | None = field(default=None, repr=False)  # An address may contain a secret.
     timeout: float = DEFAULT_TIMEOUT_S
     job_options: Mapping[str, Any] = field(default_factory=dict)
     job_options_by_task: Mapping[str, Mapping[str, Any]] = field(default_factory=dict)

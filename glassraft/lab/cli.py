@@ -13,6 +13,7 @@ from glassraft.errors import GlassraftError
 from glassraft.lab.commands import grade_class, new, playground, replay, test
 from glassraft.lab.errors import StudentError
 from glassraft.util.console import with_console_error_handling
+from glassraft.util.secret_hiding import SecretHidingParser
 from glassraft.util.suggested_commands import format_command
 
 COMMAND_MODULES: Final = (new, test, replay, playground, grade_class)
@@ -22,7 +23,7 @@ STUDENT_ERROR_STATUS: Final = 1
 
 def build_parser() -> argparse.ArgumentParser:
     """Return the parser of all the lab's commands."""
-    parser = argparse.ArgumentParser(
+    parser = SecretHidingParser(
         prog=format_command("lab"),
         description="Write your own Raft, test it, and replay its failures. Begin with `new DIRECTORY`.",
     )

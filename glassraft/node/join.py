@@ -45,7 +45,7 @@ MEMBERSHIP_CHANGE_TIMEOUT_S = 10.0
 def parse_join_address(text: str) -> tuple[str, int]:
     """Parse the HOST:PORT given to `--join`, or raise `ConfigError`."""
     try:
-        return host_port.parse_address(text)
+        return host_port.parse_address_argument(text)
     except ValueError as error:
         raise ConfigError(f"--join expects the address of a node in the cluster: {error}") from None
 

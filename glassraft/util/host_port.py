@@ -2,6 +2,8 @@
 
 import ipaddress
 
+from glassraft.util.secret_hiding import may_contain_secret
+
 MAX_PORT = 65_535
 
 
@@ -16,6 +18,13 @@ def parse_address(text: str) -> tuple[str, int]:
     if not host or "/" in host or not port.isdecimal():
         raise ValueError(f"{text!r} is not HOST:PORT")
     return host.strip("[]"), int(port)
+
+
+def parse_address_argument(text: str) -> tuple[str, int]:
+    """Parse a HOST:PORT that a user typed, or raise `ValueError`. A secret must not become part of the host."""
+    if may_contain_secret(text):
+        raise ValueError("expected HOST:PORT, without a name or a secret")
+    return parse_address(text)
 
 
 def normalise_address(text: str) -> str:

@@ -15,6 +15,7 @@ from flask import Request
 from werkzeug.exceptions import BadRequest, Forbidden
 
 from glassraft.errors import ConfigError
+from glassraft.util.secret_hiding import hide_if_secret
 
 _HOST_HEADER: Final = re.compile(r"(?:\[(?P<ipv6>[0-9a-f:.]+)\]|(?P<name>[a-z0-9._-]+?)\.?)(?::\d{1,5})?")
 _PROXY_HEADERS: Final = ("Forwarded", "Via", "X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-Proto", "X-Real-IP")
@@ -37,7 +38,8 @@ class HostPolicy:
             match = re.fullmatch(r"(https?)://([^/?#]+)((?:/[^/?#\\]+)*)/?", public_url)
             if match is None or not _parse_host(match[2]):
                 raise ConfigError(
-                    f"the dashboard's public URL must look like https://example.org/path, not {public_url!r}"
+                    "the dashboard's public URL must look like https://example.org/path, "
+                    f"not {hide_if_secret(public_url)!r}"
                 )
             self._scheme, self._prefix = match[1], unquote_to_bytes(match[3]).decode("latin-1")  # as in PEP 3333
             self.public_origin = f"{match[1]}://{match[2].lower()}".removesuffix(
