@@ -77,6 +77,7 @@ class KnownNodes:
 
     def __init__(self, nodes: Sequence[Address]) -> None:
         self.nodes = list(nodes)  # append-only, so that indexes stay valid
+        self.given_hosts = {host for host, _ in nodes}
         self.leader: int | None = None
         self.has_responded = False
         self.last_eviction: Eviction | None = None
@@ -93,7 +94,7 @@ class KnownNodes:
         self.add_addresses([[fault.detail.get("host"), fault.detail.get("port")]])
 
     def add_addresses(self, rows: object) -> None:
-        """Add the nodes in a list of [host, port] pairs, and ignore malformed items."""
+        """Add the nodes in a list of [host, port] pairs, except malformed ones and those that must not be followed."""
         for row in rows if isinstance(rows, list) else ():
             match row:
                 case [str(host), int(port)]:
@@ -101,7 +102,8 @@ class KnownNodes:
 
     def _add_address(self, address: Address) -> None:
         with self._lock:
-            if address not in self.nodes and len(self.nodes) < MAX_KNOWN_NODES:
+            is_new = address not in self.nodes and len(self.nodes) < MAX_KNOWN_NODES
+            if is_new and host_port.may_follow(address[0], self.given_hosts):
                 self.avoid_until.append(0.0)
                 self.nodes.append(address)
 
@@ -136,6 +138,7 @@ class LeaderSearch:
         self._down_nodes: set[int] = set()  # nodes that refused or immediately broke the connection
         self._slow_nodes: set[int] = set()  # nodes that accepted their latest attempt, but did not complete it
         self._named_leaders: dict[int, int | None] = {}  # the leader that each node's latest rejection named
+        self._ignored_redirects: dict[int, Address] = {}  # each node's latest, if the client must not follow it
         self._first_node = rng.randrange(len(known.nodes))
         self._backoff_s = MIN_BACKOFF_S
         self._last_error = ""
@@ -223,6 +226,7 @@ class LeaderSearch:
         self._responded[node] = False
         self._last_error = reason
         self._named_leaders.pop(node, None)
+        self._ignored_redirects.pop(node, None)
         if sent and timed_out:
             self._slow_nodes.add(node)
         else:
@@ -274,9 +278,17 @@ class LeaderSearch:
             self._known_nodes.leader = node
             raise fault
         self._forget_leader(node)
+        self._record_ignored_redirect(node, fault.detail)
         hinted = self._named_leaders[node] = self._known_nodes.find_hinted_leader(fault)
         if hinted is not None and hinted not in self._tried and not self._is_node_in_cooldown(hinted, now):
             self._preferred_node = hinted
+
+    def _record_ignored_redirect(self, node: int, detail: Mapping[str, Any]) -> None:
+        self._ignored_redirects.pop(node, None)
+        match detail:
+            case {"host": str(host), "port": int(port)} if host:
+                if not host_port.may_follow(host, self._known_nodes.given_hosts):
+                    self._ignored_redirects[node] = host, port
 
     def _record_membership(self, node: int, detail: Mapping[str, Any]) -> None:
         """Record a node's ID, and its list of voters unless another node has reported a newer one.
@@ -329,6 +341,12 @@ class LeaderSearch:
             else:
                 advice = advise_on_stopped_cluster(host for host, _ in nodes)
                 message += f": is the cluster running? {advice}"
+        elif self._ignored_redirects and not self._busy_message and not self._slow_nodes:
+            address = host_port.format_address(*min(self._ignored_redirects.values()))
+            message = (
+                f"cannot reach the leader: {summary}, but not {address}. A client of loopback addresses follows no "
+                "redirect to a host name, so give it an address for every node"
+            )
         elif reachable_voters < needed:
             message = f"no quorum: {summary}, {needed} needed"
         elif self._busy_message:

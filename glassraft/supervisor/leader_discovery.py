@@ -187,6 +187,7 @@ class LeaderWatch:
 class _VoterConnections:
     def __init__(self, config: Config) -> None:
         self._access = load_user_credentials(config)
+        self._given_hosts = [node.host for node in config.nodes]
         self.connections = {node.id: self._make_connection(node.host, node.port) for node in config.nodes}
         self.health_warnings: Mapping[str, str] = {}
         """The warnings about the cluster's health that the leader reports, such as low disk space, by topic."""
@@ -204,7 +205,9 @@ class _VoterConnections:
         self.health_warnings = state["troubles"]
         for id in state["members"]:
             if id not in self.connections:
-                self.connections[id] = self._make_connection(*host_port.parse_address(state["addresses"][str(id)]))
+                host, port = host_port.parse_address(state["addresses"][str(id)])
+                if host_port.may_follow(host, self._given_hosts):
+                    self.connections[id] = self._make_connection(host, port)
         for removed in self.connections.keys() - set(state["members"]):
             self.connections.pop(removed).close()
 

@@ -1,6 +1,7 @@
 """Parsing and formatting of addresses: HOST:PORT, or [HOST]:PORT for IPv6."""
 
 import ipaddress
+from collections.abc import Collection
 
 from glassraft.util.secret_hiding import may_contain_secret
 
@@ -42,3 +43,22 @@ def is_loopback(host: str) -> bool:
         return ipaddress.ip_address(host).is_loopback
     except ValueError:
         return host == "localhost"
+
+
+def may_follow(host: str, given_hosts: Collection[str]) -> bool:
+    """Return True if a client that was given `given_hosts` may connect to a host that a node has named.
+
+    A loopback address can be a forwarded port, as with Compose or an SSH tunnel. The nodes' names then belong to
+    another network, and here they may resolve to other machines, which would receive the secret. Only a given name
+    lifts this rule: a worker passes the IP addresses that it has learnt on to its processes as given ones.
+    """
+    is_given_loopback = any(is_loopback(each.lower()) for each in given_hosts)
+    return not _is_remote_name(host) or not is_given_loopback or any(map(_is_remote_name, given_hosts))
+
+
+def _is_remote_name(host: str) -> bool:
+    try:
+        ipaddress.ip_address(host)
+    except ValueError:
+        return host.lower() != "localhost"
+    return False

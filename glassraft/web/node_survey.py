@@ -10,7 +10,7 @@ from glassraft.errors import GlassraftError
 from glassraft.rpc.client import Connection
 from glassraft.rpc.client_credentials import NodeAddressesAndCredentials
 from glassraft.rpc.xmlrpc_faults import Fault
-from glassraft.util.host_port import format_address
+from glassraft.util.host_port import format_address, may_follow
 from glassraft.web.models import ClusterStatus, NodeStatus
 
 NODE_TIMEOUT_S: Final = 0.75
@@ -55,7 +55,8 @@ class NodeSurveyor:
     def survey(self) -> Survey:
         """Ask the nodes. Raise the fault `unauthorised` if all that respond reject the credentials."""
         reports = ask_in_parallel(self._members, self._ask)
-        if not any("id" in report for report in reports.values()):
+        # A node that was down during earlier surveys may be reachable only at a given address.
+        if not any("id" in report for report in reports.values()) or not all(map(self._may_follow, self._members)):
             reports |= ask_in_parallel([seed for seed in self._seeds if seed not in reports], self._ask)
         newest = _find_newest_report(reports)
         if newest is None:
@@ -88,7 +89,12 @@ class NodeSurveyor:
         silent = [member for member in members if member not in self._routes and "id" not in reports[member]]
         self._routes |= dict(zip(silent, others.values(), strict=False))
 
+    def _may_follow(self, address: Address) -> bool:
+        return may_follow(address[0], [host for host, _ in self._seeds])
+
     def _ask(self, address: Address) -> Report:
+        if not self._may_follow(address):
+            return {"error": "a dashboard that was given loopback addresses connects to no host name"}
         with closing(Connection(*address, connect_timeout_s=NODE_TIMEOUT_S, access=self._access)) as connection:
             try:
                 report = dict(connection.call("Ping", timeout_s=NODE_TIMEOUT_S))
