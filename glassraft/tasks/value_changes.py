@@ -14,8 +14,10 @@ from contextlib import suppress
 from numbers import Number
 from typing import Any, Final
 
+from pydantic_core import to_jsonable_python
+
 from glassraft.tasks.annotation_schema import AnnotationSchema
-from glassraft.tasks.value_parts import UNSET_KEY, ValueChanged, get_class, walk
+from glassraft.tasks.value_parts import DEFAULTS_KEY, UNSET_KEY, ValueChanged, get_class, walk
 from glassraft.util.multi_value_mappings import reject_lost_values
 
 BASE64_REMEDY: Final = "for raw data, use base64.b64encode(data).decode()"
@@ -47,20 +49,28 @@ def check_nothing_lost(given: Any, validated: Any, schema: AnnotationSchema) -> 
         elif isinstance(before, (str, bytes, bytearray)):
             if schema.has_base64:
                 _check_base64(before, after)
+        elif schema.has_unions and _are_different_named_tuples(before, after):
+            raise _describe_change(before, after)
         else:
             _check_hidden_contents(before, after)
 
     walk(given, validated, check, schema)
 
 
-def check_same_union_members(validated: Any, received: Any, schema: AnnotationSchema) -> None:
-    """Raise `ValueChanged` if JSON selects another member of a union than the plain value that it came from."""
+def check_same_union_members(validated: Any, received: Any, schema: AnnotationSchema, *, is_text: bool) -> None:
+    """Raise `ValueChanged` if JSON selects another member of a union than the string that it came from.
+
+    If `is_text`, the string may stand for that member, provided that the member is written in exactly this way.
+    """
 
     def check(before: Any, after: Any, has_parts: bool) -> None:
-        if type(before) is str and type(after) is not str and not has_parts:
+        if type(before) is not str or type(after) is str or has_parts:
+            return
+        if not is_text or to_jsonable_python(after, serialize_unknown=True) != before:
+            kind = type(after).__name__
             raise ValueChanged(
-                f"would change from str to {type(after).__name__}, because JSON does not record which member of a "
-                f"union it is: annotate it with one type, or put str first in the union"
+                f"would change from str to {kind}, because JSON does not record which member of a union it is: "
+                f"annotate it with one type, or pass a {kind}"
             )
 
     walk(validated, received, check, schema)
@@ -106,8 +116,14 @@ def _has_same_shape(sent: Any, received: Any, schema: AnnotationSchema) -> bool:
         return len(sent) == len(received) and (type(sent) is type(received) or type(sent) not in schema.classes)
     if isinstance(sent, set | frozenset):
         return bool(sent == received)
-    both_are_sequences = isinstance(sent, _SEQUENCE_TYPES) and isinstance(received, _SEQUENCE_TYPES)
-    return both_are_sequences or get_class(sent) is get_class(received)
+    if isinstance(sent, _SEQUENCE_TYPES) and isinstance(received, _SEQUENCE_TYPES):
+        return not _are_different_named_tuples(sent, received)
+    return get_class(sent) is get_class(received)
+
+
+def _are_different_named_tuples(one: Any, other: Any) -> bool:
+    are_named = all(isinstance(each, tuple) and hasattr(each, "_fields") for each in (one, other))
+    return are_named and type(one) is not type(other)
 
 
 def _is_equal(sent: Any, received: Any) -> bool:
@@ -133,8 +149,6 @@ def _check_hidden_contents(before: Any, after: Any) -> None:
     if type(before) is not dict and isinstance(before, Mapping):
         reject_lost_values(before)
     if type(before) is not type(after):
-        if hasattr(type(before), "_fields") and hasattr(type(after), "_fields"):  # Named tuples.
-            raise _describe_change(before, after)
         return
     if isinstance(before, deque) and before.maxlen != after.maxlen:
         raise ValueChanged("would lose its maxlen: pass a list, and create the deque in the task")
@@ -147,8 +161,8 @@ def _check_hidden_contents(before: Any, after: Any) -> None:
 def _check_keys(given: dict[Any, Any], validated: dict[Any, Any]) -> None:
     if len(validated) >= len(given):
         return
-    if UNSET_KEY in given and UNSET_KEY not in validated:
-        raise ValueChanged(f"has the key {UNSET_KEY!r}, which is reserved for models: remove it")
+    for key in given.keys() & {UNSET_KEY, DEFAULTS_KEY} - validated.keys():
+        raise ValueChanged(f"has the key {key!r}, which is reserved for models: remove it")
     if set(map(type, given)) != set(map(type, validated)) and validated:
         raise ValueChanged("has keys that become equal when they are converted: pass keys of the annotated type")
 

@@ -11,6 +11,7 @@ import sys
 from collections import OrderedDict
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
+from enum import Enum
 from typing import Any, Final
 
 from pydantic import TypeAdapter, ValidationError
@@ -30,13 +31,22 @@ from glassraft.tasks.part_replacement import (
 )
 from glassraft.tasks.unset_fields import mark_unset_fields, restore_unset_fields, set_defaults_aside
 from glassraft.tasks.value_changes import BASE64_REMEDY, check_nothing_lost, check_same_union_members, check_unchanged
-from glassraft.tasks.value_parts import DEFAULTS_KEY, JSON_SCALAR_TYPES, UNSET_KEY, ValueChanged, remove_marks
+from glassraft.tasks.value_parts import JSON_SCALAR_TYPES, ValueChanged, remove_marks
 from glassraft.util.multi_value_mappings import to_plain_dict
 
 MAX_REPORTED_ERRORS: Final = 3
 
 _LARGE_NUMBER: Final = re.compile(rb"\de\+?1[5-9][],}]|[^\d.]\d{16}")
 """Matches in JSON text at least the numbers from 2^53 to 2^64, which a float may have rounded."""
+_SIMPLE_DEFAULTS: Final = (*JSON_SCALAR_TYPES, Enum)
+_OTHER_FORMS: Final[tuple[tuple[bool, tuple[type, ...]], ...]] = (
+    (False, ()),
+    (True, _SIMPLE_DEFAULTS),
+    (False, _SIMPLE_DEFAULTS),
+    (True, (object,)),
+    (False, (object,)),
+)
+"""The JSON forms to try after the usual one: whether to use aliases, and the classes of the defaults to set aside."""
 _KEY_REMEDY: Final = "JSON keys are strings, so use an IntEnum, a StrEnum or a list of pairs instead"
 
 
@@ -54,10 +64,15 @@ class ValueCodec:
                 return self._serialize(value, by_alias=True)
         with _rejecting():
             if _is_plain_json(value):
-                self._check_plain_json(value)
+                self._check_plain_json(value, is_text=False)
                 return value
             value = replace_parts(value, self._make_readable, in_fields=self._schema.has_iterators)
             return self._convert_exactly(value) if "numpy" in sys.modules else self._convert(value)
+
+    def check_json(self, stored: Any) -> None:
+        """Check a value from a file or a command, in which a string is the only way to write a date or a path."""
+        with _rejecting():
+            self._check_plain_json(stored, is_text=True)
 
     def decode(self, stored: Any) -> Any:
         """Return the value that a JSON form represents."""
@@ -78,13 +93,13 @@ class ValueCodec:
             return part if may_need_object else to_plain_dict(part)
         return part
 
-    def _check_plain_json(self, value: Any) -> None:
+    def _check_plain_json(self, value: Any, *, is_text: bool) -> None:
         received = self._validate_json(value)
         check_nothing_lost(value, received, self._schema)
         if self._schema.has_unions:
             with suppress(ValidationError):  # A validator may accept the value only from JSON.
                 validated = self._adapter.validate_python(value, strict=False, by_name=True)
-                check_same_union_members(validated, received, self._schema)
+                check_same_union_members(validated, received, self._schema, is_text=is_text)
 
     def _convert_exactly(self, value: Any) -> Any:
         """Convert a value that may contain NumPy's 64-bit integers, which pydantic would round."""
@@ -122,21 +137,21 @@ class ValueCodec:
             check_nothing_lost(value, validated, self._schema)
         try:
             return self._serialize(validated, by_alias=True)
-        except (ValueChanged, ValidationError):
+        except Exception:  # A validator may raise anything for a default, which it does not expect to see.
             # A model may write one alias and read another, or have a default that is not valid for its field.
-            for by_alias, trusts_defaults in ((False, True), (True, False), (False, False)):
-                with suppress(ValueChanged, ValidationError):
-                    return self._serialize(validated, by_alias=by_alias, trusts_defaults=trusts_defaults)
+            for by_alias, invalid in _OTHER_FORMS:
+                with suppress(Exception):
+                    return self._serialize(validated, by_alias=by_alias, invalid_defaults=invalid)
             raise
 
-    def _serialize(self, value: Any, *, by_alias: bool, trusts_defaults: bool = True) -> Any:
+    def _serialize(self, value: Any, *, by_alias: bool, invalid_defaults: tuple[type, ...] = ()) -> Any:
         source = rewind_iterators(value) if self._schema.has_iterators else value
         try:
             stored = self._adapter.dump_python(source, mode="json", by_alias=by_alias, round_trip=True, warnings=False)
         except (TypeError, ValueError) as error:
             raise BadArgument(f"the value cannot be converted to JSON: {error}") from None
-        if not trusts_defaults:
-            set_defaults_aside(stored, value, self._schema)
+        if invalid_defaults:
+            set_defaults_aside(stored, value, self._schema, invalid_defaults)
         check_unchanged(value, self._validate_json(stored), self._schema)
         if self._schema.has_fields:
             mark_unset_fields(stored, value, self._schema)
@@ -146,8 +161,8 @@ class ValueCodec:
         text = to_json(stored, inf_nan_mode="constants")
         if b"NaN" in text or b"Infinity" in text:
             encode_in_order(stored)  # This rejects them, unless they are in strings.
-        if self._schema.has_fields and (UNSET_KEY.encode() in text or DEFAULTS_KEY.encode() in text):
-            text = to_json(remove_marks(text))
+        if self._schema.has_fields:
+            text = remove_marks(text)
         # Strict types accept their JSON forms, such as a date as a string, only from JSON text.
         return self._read(self._adapter.validate_json(text, by_alias=True, by_name=True))
 

@@ -139,7 +139,8 @@ def _pair_items(before: Any, after: Any) -> Pairs | None:
 def _pair_with_members(items: list[Any], members: set[Any] | frozenset[Any]) -> Pairs:
     """Pair each item with the member of a set that it became, or else with any member, if they have one class."""
     by_value = {each: each for each in members}
-    by_json = {_identify(each): each for each in members if type(each) not in JSON_SCALAR_TYPES}
+    is_json = any(type(each) in (dict, list) for each in items)
+    by_json = {_identify(each): each for each in members} if is_json else {}
     has_one_class = len({type(each) for each in members}) == 1
     for index, item in enumerate(items):
         with suppress(KeyError, TypeError):
@@ -149,9 +150,9 @@ def _pair_with_members(items: list[Any], members: set[Any] | frozenset[Any]) -> 
             yield index, item, next(iter(members))
 
 
-def _identify(value: Any) -> str:
+def _identify(value: Any) -> bytes:
     """Return a text that a value shares with its stored form."""
-    return json.dumps(remove_marks(to_json(value, serialize_unknown=True)), sort_keys=True)
+    return remove_marks(to_json(value, serialize_unknown=True))
 
 
 def _pair_keys(before: Mapping[Any, Any], after: Mapping[Any, Any], schema: AnnotationSchema) -> Pairs | None:
@@ -227,12 +228,17 @@ def list_unset_keys(stored: Mapping[Any, Any]) -> list[Any]:
     return unset if type(unset) is list else []
 
 
-def remove_marks(text: bytes) -> Any:
-    """Parse JSON text, and omit the keys that unset_fields.py has added."""
-    return json.loads(text, object_hook=_remove_marks_from_object)
+def remove_marks(text: bytes) -> bytes:
+    """Return JSON text without the keys that unset_fields.py has added."""
+    if UNSET_KEY.encode() not in text and DEFAULTS_KEY.encode() not in text:
+        return text
+    return to_json(_decode_without_marks(text.decode()))
 
 
 def _remove_marks_from_object(stored: dict[str, Any]) -> dict[str, Any]:
     stored.pop(UNSET_KEY, None)
     stored.pop(DEFAULTS_KEY, None)
     return stored
+
+
+_decode_without_marks: Final = json.JSONDecoder(object_hook=_remove_marks_from_object).decode

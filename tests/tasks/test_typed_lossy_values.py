@@ -65,7 +65,7 @@ BOXES = ImmutableMultiDict([("to", "one"), ("to", "two")])
         (deque[int], lambda: deque([1], 3), "maxlen"),
         (defaultdict[str, int], lambda: defaultdict(lambda: 9), "default_factory"),
         (time, lambda: time(8, tzinfo=ZoneInfo("Europe/Berlin")), "time zone"),
-        (Decimal | str, lambda: "007", "from str to Decimal.*put str first"),
+        (Decimal | str, lambda: "007", "from str to Decimal.*one type"),
         (list[Path | str], lambda: ["a"], "at 0 would change from str"),
         (Point | Size, lambda: Size(1, 2), "from Size to Point"),
         (dict[int, str], lambda: {"1": "a", "01": "swordfish"}, "keys that become equal"),

@@ -1,14 +1,16 @@
 """Tests that the unset fields of a model stay unset and keep the sender's values."""
 
+import math
 from collections.abc import Iterable
 from dataclasses import dataclass
 from datetime import date
+from enum import StrEnum
 from pathlib import Path
 from typing import Any, Literal
 from uuid import UUID, uuid4
 
 import pytest
-from pydantic import BaseModel, Field, create_model
+from pydantic import BaseModel, Field, create_model, field_serializer, field_validator
 from pydantic.alias_generators import to_camel
 
 from glassraft import BadArgument
@@ -61,6 +63,34 @@ class Options(BaseModel):
     dry_run: bool = False
 
 
+class Plan(StrEnum):
+    FREE = "free"
+
+
+class Export(BaseModel, use_enum_values=True):
+    """A model with defaults that cannot be read back, beside some that can."""
+
+    plan: Plan = Plan.FREE
+    limit: float = math.inf
+    options: Options = Options()
+    on: date = date(2030, 1, 1)
+    email: str | None = None
+
+    @field_serializer("on")
+    def write_with_time(self, on):
+        return f"{on}T00:00:00"
+
+    @field_validator("email")
+    @classmethod
+    def lower(cls, email):
+        return email.lower()
+
+
+class Labelled(BaseModel):
+    labels: list[str] = frozenset("ab")
+    options: Options = Options()
+
+
 @dataclass
 class Change:
     patch: Patch
@@ -84,6 +114,8 @@ def transfer(sender: Any, value: Any, receiver: Any) -> Any:
         RenamedPatch(),
         RenamedPatch(first_name="Eve"),
         LoosePatch(email=None),
+        Export(),
+        Labelled(),
     ],
     ids=lambda each: type(each).__name__,
 )
@@ -125,7 +157,7 @@ def test_unset_field_keeps_the_submitters_value_if_the_workers_default_differs()
 
 def test_changed_default_is_rejected_if_the_worker_must_supply_it():
     newer = create_model("LoosePatch", __base__=LoosePatch, email=(str | None, "ada@example.org"))
-    with pytest.raises(BadArgument, match="'email' had another default"):
+    with pytest.raises(BadArgument, match="default that its field 'email' had"):
         transfer(LoosePatch, LoosePatch(), newer)
 
 
@@ -143,8 +175,9 @@ def test_old_worker_accepts_a_new_field_only_if_the_submitter_left_it_alone():
             transfer(new, value, old)
 
 
-def test_reserved_key_in_a_dictionary_is_not_dropped():
-    data = {"__unset__": ["a"], "b": 1}
+@pytest.mark.parametrize("key", ["__unset__", "__defaults__"])
+def test_reserved_key_in_a_dictionary_is_not_dropped(key):
+    data = {key: ["a"], "b": 1}
     assert send_argument(make_codec(dict), data) == data
     with pytest.raises(BadArgument, match="reserved"):
         send_argument(make_codec(tuple[Patch, dict]), [{}, data])
