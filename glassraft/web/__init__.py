@@ -1,8 +1,8 @@
 """The web dashboard, a WSGI application that runs outside the nodes. It needs the `web` extra.
 
-app.py assembles it and checks each request, using hosts.py, authentication.py and security.py. The views in `pages`
-get everything from data.py, which reads through cluster_source.py and hides arguments with redaction.py. The charts'
-data is in history.py. docs/how-to/dashboard.md is the user's guide.
+app.py assembles it and checks each request, using hosts.py, authentication.py, login_link.py and security.py. The views
+in `pages` get everything from data.py, which reads through cluster_source.py and hides arguments with redaction.py. The
+charts' data is in history.py. docs/how-to/dashboard.md is the user's guide.
 """
 
 from importlib.util import find_spec

@@ -41,8 +41,8 @@ def create_app(
     """Create the dashboard as a WSGI application, which can be mounted under any path.
 
     This opens no connection and starts no thread, so it is safe to call before a server forks. Without `login` or
-    `authorize`, visitors log in with an account of the cluster. If the cluster has no accounts either, only a
-    browser on the same host is served, and under waitress only with `trust_loopback`.
+    `authorize`, visitors log in with an account of the cluster. If the cluster has no accounts either, every
+    request gets status 403.
 
     Args:
         queue_or_addresses: A `JobQueue`, or anything that its constructor accepts. None uses the default cluster.
@@ -54,8 +54,8 @@ def create_app(
         allowed_hosts: Names that the Host header may have in addition to localhost and IP addresses.
             `.example.org` includes subdomains, and `*` allows every name.
         public_url: The URL at which a reverse proxy publishes the dashboard, such as `https://example.org/jobs`.
-        trust_loopback: Serve a browser on the same host without authentication even under waitress, which removes
-            the headers that reveal a proxy. Set it only if no proxy forwards requests to the server.
+        trust_loopback: If there is no login, admit every user of this host. That can include all visitors of a reverse
+            proxy on this host.
 
     Raises:
         BadArgument: Neither a queue nor addresses are given, and no cluster is configured.
@@ -102,7 +102,7 @@ class Dashboard:
         """Prepare the request's data, or return the response that rejects the request."""
         try:
             visitor = self._identify_visitor()
-        except HTTPException as error:  # No template is rendered for a stranger.
+        except HTTPException as error:  # The error page's template is not for strangers.
             response = error.get_response()
             response.set_data(f"{error.description}\n")
             response.mimetype = "text/plain"

@@ -2,8 +2,9 @@
 
 1. The application's `authorize` function, if there is one.
 2. The dashboard's own `login`, if there is one.
-3. The cluster's accounts, if the nodes require a secret. The visitor's secret is then used for every call.
-4. Otherwise there is no authentication, and only a browser on the same host is served.
+3. The link that `glassraft web` printed, if the visitor has used it.
+4. The cluster's accounts, if the nodes require a secret. The visitor's secret is then used for every call.
+5. Otherwise nobody is admitted, unless `trust_loopback` waives the login for this host.
 """
 
 import hashlib
@@ -22,6 +23,7 @@ from glassraft.errors import ConfigError
 from glassraft.rpc.client_credentials import encode_basic_auth_token
 from glassraft.web.cluster_accounts import ClusterAccounts
 from glassraft.web.hosts import HostPolicy
+from glassraft.web.login_link import LoginLink
 from glassraft.web.models import ALL_PERMISSIONS, Permissions
 from glassraft.web.sources import InProcessSource, Source
 
@@ -47,6 +49,7 @@ class Authenticator:
         self._authorize = authorize
         self._queue = queue
         self._cluster_accounts: ClusterAccounts | None = None
+        self.link: LoginLink | None = None
 
     @property
     def _accounts(self) -> ClusterAccounts | None:
@@ -66,8 +69,13 @@ class Authenticator:
         """Return whether visitors must prove who they are. This may ask a node."""
         return self._authorize is not None or self._login_digest is not None or self._uses_cluster_accounts()
 
+    def lacks_own_secret(self) -> bool:
+        """Return whether the cluster requires a secret, and the dashboard's process has none. This may ask a node."""
+        cluster = self._queue.cluster
+        return cluster is not None and cluster.access.secret_count == 0 and self._uses_cluster_accounts()
+
     def admit(self, request: Request, hosts: HostPolicy) -> Visitor | Response:
-        """Return the visitor, or a response from `authorize`. Raise `Unauthorized` or `Forbidden` to reject them."""
+        """Return the visitor, or a response to send instead. Raise `Unauthorized` or `Forbidden` to reject them."""
         if self._authorize is not None:
             return self._admit_by_application(self._authorize, request)
         if self._login_digest is not None:
@@ -75,13 +83,18 @@ class Authenticator:
             if not hmac.compare_digest(_digest(token), self._login_digest):
                 raise _ask_for_login("log in with the dashboard's name and secret")
             return self._use_own_account(name)
+        if self.link is not None:
+            if self.link.has_admitted(request):
+                return self._use_own_account("")
+            if (response := self.link.respond_to_stranger(request, self._uses_cluster_accounts())) is not None:
+                return response
         if self._accounts is not None and self._uses_cluster_accounts():
             name, token = _read_credentials(request)
             account = self._accounts.log_in(token) if token else None
             if account is None:
                 raise _ask_for_login("log in with the name and secret of one of the cluster's accounts")
             return Visitor(name, account.permissions, account.source)
-        hosts.check_is_local(request)
+        hosts.check_login_is_waived(request)
         return self._use_own_account("")
 
     def close(self) -> None:

@@ -20,9 +20,6 @@ from glassraft.util.secret_hiding import hide_if_secret
 _HOST_HEADER: Final = re.compile(r"(?:\[(?P<ipv6>[0-9a-f:.]+)\]|(?P<name>[a-z0-9._-]+?)\.?)(?::\d{1,5})?")
 _PROXY_HEADERS: Final = ("Forwarded", "Via", "X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-Proto", "X-Real-IP")
 
-_WAITRESS_ENVIRON_KEY: Final = "waitress.client_disconnected"
-"""Identifies waitress, whose SERVER_SOFTWARE is configurable. By default it removes a proxy's headers without trace."""
-
 
 class HostPolicy:
     """The host names and the public URL of one dashboard."""
@@ -59,18 +56,18 @@ class HostPolicy:
                 "in create_app"
             )
 
-    def check_is_local(self, request: Request) -> None:
-        """Raise `Forbidden` if a request came from another host or a proxy, or if the server would conceal a proxy."""
+    def check_login_is_waived(self, request: Request) -> None:
+        """Raise `Forbidden` unless `trust_loopback` is set and the request seems to come from this host."""
+        if not self._trust_loopback:
+            raise Forbidden(
+                "this dashboard has no login, so it admits nobody: pass login or authorize to create_app, or "
+                "trust_loopback=True to admit every user of this host and every visitor of a proxy on it "
+                "(see docs/how-to/dashboard.md)"
+            )
         if not self._appears_local(request):
             raise Forbidden(
-                "this dashboard has no authentication, so it serves only a browser on its own host, without a proxy: "
-                "open it as localhost, or enable authentication (see docs/how-to/dashboard.md)"
-            )
-        if _WAITRESS_ENVIRON_KEY in request.environ and not self._trust_loopback:
-            raise Forbidden(
-                "this dashboard has no authentication, and under waitress it cannot distinguish a local browser from "
-                "a proxy's visitors: pass login or authorize to create_app, or trust_loopback=True if no proxy "
-                "forwards requests to this server (see docs/how-to/dashboard.md)"
+                "this dashboard has no login, and trust_loopback admits only a browser on its own host: open it as "
+                "localhost, or pass login or authorize to create_app (see docs/how-to/dashboard.md)"
             )
 
     def _appears_local(self, request: Request) -> bool:

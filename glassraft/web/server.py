@@ -12,27 +12,27 @@ from flask import Flask
 from glassraft.errors import ConfigError
 from glassraft.util.host_port import format_address
 from glassraft.web.app import Dashboard
+from glassraft.web.login_link import serve_under_session_paths
 from glassraft.web.security import MAX_REQUEST_BYTES
 
 THREADS: Final = 8
 
 
-def serve(app: Flask, host: str, port: int, on_listening: Callable[[int], None]) -> None:
-    """Serve the dashboard until Ctrl-C. `on_listening` receives the port. Raise `ConfigError` if it is unavailable."""
+def serve(app: Flask, host: str, port: int, on_listening: Callable[[str, int], None]) -> None:
+    """Serve the dashboard until Ctrl-C, or raise `ConfigError`. `on_listening` receives the IP address and the port."""
     dashboard: Dashboard = app.extensions["glassraft"]
     logging.getLogger("waitress.queue").setLevel(logging.ERROR)  # It warns whenever a request waits for a thread.
     with _listen(host, port) as listener, closing(dashboard):
         server = waitress.create_server(
-            app,
+            serve_under_session_paths(app),
             sockets=[listener],
             threads=THREADS,
             ident="Glassraft",
             max_request_body_size=MAX_REQUEST_BYTES,
             max_request_header_size=MAX_REQUEST_BYTES,
-            clear_untrusted_proxy_headers=False,  # They show that a request from loopback is not local (hosts.py).
         )
         dashboard.sampler.start()
-        on_listening(listener.getsockname()[1])
+        on_listening(*listener.getsockname()[:2])
         server.run()
 
 

@@ -194,7 +194,7 @@ def test_dashboard_ignores_sighup_without_terminal(shared_node: NodeProcess) -> 
     command = [sys.executable, ROOT / "jobs.py", "web", "--config", shared_node.config.path, "--port", "0", "--json"]
     with subprocess.Popen(command, preexec_fn=detach, stdout=subprocess.PIPE) as dashboard:
         try:
-            url = json.loads(dashboard.stdout.readline())["url"]
+            url = json.loads(dashboard.stdout.readline())["link"]
             dashboard.send_signal(signal.SIGHUP)
             without_proxy = urllib.request.build_opener(urllib.request.ProxyHandler({}))
             with without_proxy.open(url, timeout=60) as response:

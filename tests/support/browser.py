@@ -27,6 +27,13 @@ TIMEOUT_MS = 60_000
 """Time to wait for a page or an element. This is generous, because a test may share two cores with others."""
 
 
+def expect(subject: Any) -> Any:
+    """Call Playwright's `expect`, which is imported here so that the tests can be skipped without Playwright."""
+    from playwright.sync_api import expect
+
+    return expect(subject)
+
+
 @contextmanager
 def launch_chromium(*options: str) -> Iterator["Browser"]:
     """Start Chromium with additional command-line options, or skip the test if it or Playwright is missing."""

@@ -45,8 +45,8 @@ def write_patient_script(directory: Path) -> Path:
 
 
 def make_app(queue: Any, **options: Any) -> Flask:
-    """Create a dashboard that starts no sampling thread, and lets exceptions reach the test."""
-    app = create_app(queue, **options)
+    """Create a dashboard that starts no sampling thread, lets exceptions reach the test, and trusts this host."""
+    app = create_app(queue, **{"trust_loopback": True, **options})
     app.testing = True
     return app
 

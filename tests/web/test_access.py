@@ -9,6 +9,7 @@ from werkzeug.exceptions import Forbidden
 
 from glassraft import JobQueue
 from glassraft.errors import ConfigError
+from glassraft.web import create_app
 from tests.web.support import LOGIN, REMOTE, make_app, open_data, post, submit_dead_job
 
 
@@ -18,10 +19,20 @@ def queue() -> Iterator[JobQueue]:
         yield queue
 
 
+@pytest.mark.parametrize("options", [{}, {"trust_loopback": "false"}])
+def test_dashboard_without_login_rejects_local_browser_with_the_remedy(
+    queue: JobQueue, options: dict[str, Any]
+) -> None:
+    job, client = submit_dead_job(queue), create_app(queue, **options).test_client()
+    for response in (client.get("/"), client.get("/login"), post(client, f"/jobs/{job}/retry")):
+        assert (response.status_code, "pass login or authorize to create_app" in response.text) == (403, True)
+    assert queue.get(job)["state"] == "dead"
+
+
 @pytest.mark.sampled(4)
 @pytest.mark.parametrize("peer", ["127.0.0.1", "::1", "::ffff:127.0.0.1"])
 @pytest.mark.parametrize("host", ["localhost:7400", "127.0.0.1", "[::1]:7400", "LOCALHOST.", "jobs.localhost"])
-def test_local_browser_needs_no_login(queue: JobQueue, peer: str, host: str) -> None:
+def test_trust_loopback_admits_local_browser(queue: JobQueue, peer: str, host: str) -> None:
     response = make_app(queue).test_client().get("/", headers={"Host": host}, environ_base={"REMOTE_ADDR": peer})
     assert response.status_code == 200
 
@@ -41,12 +52,12 @@ def test_local_browser_needs_no_login(queue: JobQueue, peer: str, host: str) -> 
     ],
 )
 @pytest.mark.parametrize("path", ["/", "/static/dashboard.css", "/missing"])
-def test_other_hosts_and_proxies_are_refused_without_authentication(
+def test_other_hosts_and_proxies_are_refused_despite_trust_loopback(
     queue: JobQueue, request_options: dict[str, Any], path: str
 ) -> None:
     response = make_app(queue, allowed_hosts=["jobs.example.org"]).test_client().get(path, **request_options)
     assert (response.status_code, response.mimetype) == (403, "text/plain")
-    assert "enable authentication" in response.text
+    assert "pass login or authorize" in response.text
 
 
 def test_public_url_does_not_open_dashboard_without_authentication(queue: JobQueue) -> None:

@@ -11,7 +11,7 @@ import pytest
 
 from glassraft import JobQueue
 from tests.conftest import MakeCluster
-from tests.support.browser import launch_chromium, open_page, serve
+from tests.support.browser import expect, launch_chromium, open_page, serve
 from tests.support.live_cluster import PortAllocator, eventually
 from tests.web.sample_queue import MARKUP, add_dead_job, fill_queue
 
@@ -25,18 +25,11 @@ COUNT_FETCHES = "{ const real = fetch; window.fetches = 0; window.fetch = (...al
 FIND_LOW_CONTRAST = Path(__file__).with_name("find_low_contrast.js").read_text(encoding="utf-8")
 
 
-def expect(subject: Any) -> Any:
-    """Call Playwright's `expect`, which is imported here so that the tests can be skipped without Playwright."""
-    from playwright.sync_api import expect
-
-    return expect(subject)
-
-
 @contextmanager
 def serve_dashboard(queue: JobQueue, ports: PortAllocator) -> Iterator[str]:
     from glassraft.web import create_app
 
-    app = create_app(queue)
+    app = create_app(queue, trust_loopback=True)
     with closing(app.extensions["glassraft"]), serve(app, *ports.take(1)) as url:
         yield url
 

@@ -88,6 +88,7 @@ def test_dashboard_needs_no_secret_of_its_own_and_own_login_is_limited_by_it(
         assert "requires TLS" in app.test_client().get("/").text
     with open_app(f"https://{address}") as app:
         assert [app.test_client().get("/", auth=auth).status_code for auth in (None, logins["apps"])] == [401, 200]
+        assert app.extensions["glassraft"].authenticator.lacks_own_secret()
     monkeypatch.setenv("GLASSRAFT_SECRET", ":".join(logins["viewer"]))
     with open_app(f"https://{address}", login=":".join(LOGIN)) as app, open_data(app, auth=LOGIN) as data:
         assert (data.queues(), data.permissions) == ([], Permissions())

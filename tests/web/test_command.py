@@ -26,7 +26,7 @@ def command(ports: PortAllocator, monkeypatch: pytest.MonkeyPatch) -> list[str]:
 
 
 @pytest.mark.thorough
-def test_command_serves_pages_to_this_host_only(make_cluster: MakeCluster, tmp_path: Path) -> None:
+def test_command_serves_no_page_without_login(make_cluster: MakeCluster, tmp_path: Path) -> None:
     cluster = make_cluster(1)
     cluster.leader()
     arguments = [
@@ -43,7 +43,8 @@ def test_command_serves_pages_to_this_host_only(make_cluster: MakeCluster, tmp_p
             assert process.stdout is not None
             started = json.loads(process.stdout.readline())
             assert started["url"] == f"http://127.0.0.1:{started['port']}/"
-            for headers, status in (({}, 200), ({"Host": "example.org"}, 400), ({"X-Forwarded-For": "192.0.2.7"}, 403)):
+            assert started["link"].startswith(f"{started['url']}login?token=")
+            for headers, status in (({}, 403), ({"Host": "example.org"}, 400), ({"X-Forwarded-For": "192.0.2.7"}, 403)):
                 with closing(http.client.HTTPConnection("127.0.0.1", started["port"], timeout=60)) as connection:
                     connection.request("GET", "/", headers=headers)
                     assert connection.getresponse().status == status

@@ -28,7 +28,7 @@ def test_dashboard_shows_the_queue_of_each_test_and_otherwise_the_error():
 
 def test_request_during_a_test_starts_no_thread_that_would_outlive_it():
     with JobQueue() as client, isolated_queue():
-        assert create_app(client).test_client().get("/jobs").status_code == 200
+        assert create_app(client, trust_loopback=True).test_client().get("/jobs").status_code == 200
     assert "glassraft-web-sampler" not in [thread.name for thread in threading.enumerate()]
 
 

@@ -57,7 +57,7 @@ def test_only_busiest_queues_have_their_own_history() -> None:
 def test_first_request_starts_sampling() -> None:
     with JobQueue.embedded() as queue:
         queue.submit("a")
-        app = create_app(queue)
+        app = create_app(queue, trust_loopback=True)
         with closing(app.extensions["glassraft"]) as dashboard:
             app.test_client().get("/static/dashboard.css").close()
             assert eventually(lambda: dashboard.history.samples("default", 900))[0].ready == 1

@@ -12,7 +12,7 @@ class Visitor:
     """A visitor who follows links and presses buttons by their labels."""
 
     def __init__(self, queue: JobQueue, prefix: str = "", **options: Any) -> None:
-        app = create_app(queue, **options)
+        app = create_app(queue, trust_loopback=True, **options)
         app.testing = True  # This keeps the sampler's thread from starting.
         self._client = app.test_client()
         self._prefix = prefix

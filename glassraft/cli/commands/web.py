@@ -51,6 +51,7 @@ def _serve_dashboard_command(options: argparse.Namespace) -> None:
         raise ConfigError(f"the dashboard needs Flask and waitress: run {format_install_command('web')}")
     from glassraft.web import create_app
     from glassraft.web.hosts import is_loopback_host
+    from glassraft.web.login_link import LOGGED_LINK_LIFETIME_S, LoginLink
     from glassraft.web.server import serve
 
     if not 0 <= options.port <= MAX_PORT:
@@ -65,9 +66,10 @@ def _serve_dashboard_command(options: argparse.Namespace) -> None:
             login=os.environ.get(LOGIN_ENV_VAR),
             allowed_hosts=[*options.allow_host, *([] if ":" in host else [host])],
             public_url=options.public_url,
-            trust_loopback=True,  # `serve` makes waitress keep a proxy's headers.
         )
-    if (is_exposed or options.public_url) and not app.extensions["glassraft"].authenticator.has_authentication():
+    authenticator = app.extensions["glassraft"].authenticator
+    is_published = is_exposed or options.public_url
+    if is_published and not authenticator.has_authentication():
         raise ConfigError(
             f"the dashboard cannot be published at {options.public_url or host} without authentication: set "
             f"{LOGIN_ENV_VAR}=NAME:SECRET, or start the cluster with secrets (see docs/how-to/dashboard.md)"
@@ -75,11 +77,27 @@ def _serve_dashboard_command(options: argparse.Namespace) -> None:
     if is_exposed and not (options.public_url or "").startswith("https://"):
         print("warning: secrets cross the network in clear text; use an HTTPS proxy and --public-url", file=sys.stderr)
 
-    def announce(port: int) -> None:
-        shown_host = {"0.0.0.0": "127.0.0.1", "::": "::1"}.get(host, host)
-        url = options.public_url or f"http://{format_address(shown_host, port)}/"
+    has_link = not (is_published or LOGIN_ENV_VAR in os.environ or authenticator.lacks_own_secret())
+    # Output that does not go to a terminal may be a log, which must not always end with a valid link.
+    is_interactive = not options.json and sys.stdout is not None and sys.stdout.isatty()
+
+    def announce(address: str, port: int) -> None:
+        # The link has the IP address, because another user could listen on a name's other address, such as ::1.
+        shown_host = address if has_link else {"0.0.0.0": "127.0.0.1", "::": "::1"}.get(host, host)
+        origin = f"http://{format_address(shown_host, port)}"
+        url = options.public_url or f"{origin}/"
+
+        def print_next_link() -> None:
+            print(f"a browser has logged in; the link for another one is {origin}{link.path}", flush=True)
+
         text = f"serving the dashboard at {url} (press Ctrl-C to stop)"
-        print(json.dumps({"url": url, "port": port}) if options.json else text, flush=True)
+        link_url = None
+        if has_link:
+            link = authenticator.link = LoginLink(print_next_link if is_interactive else None)
+            link_url = origin + link.path
+            limit = "" if is_interactive else f" within {LOGGED_LINK_LIFETIME_S // 60} minutes"
+            text += f"\nlog in{limit} with this single-use link: {link_url}"
+        print(json.dumps({"url": url, "port": port, "link": link_url}) if options.json else text, flush=True)
 
     ignore_hangup_without_terminal()
     ignore_output_errors()

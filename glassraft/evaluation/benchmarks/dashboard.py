@@ -12,10 +12,13 @@ most double. Needs the `web` extra.
 """
 
 import argparse
+import base64
 import http.client
 import itertools
 import json
+import os
 import re
+import secrets
 import statistics
 import subprocess
 import sys
@@ -76,6 +79,7 @@ PAGES: Final[Mapping[str, str]] = {
     "nodes": "/nodes",
 }
 BULK_PAGE: Final = "progress of the bulk cancel"
+LOGIN: Final = f"benchmark:{secrets.token_hex(16)}"
 
 
 class Browser:
@@ -105,6 +109,7 @@ class Browser:
 
     def _request(self, method: str, path: str, body: str | None = None) -> tuple[str, str]:
         headers = {"Cookie": self._cookie, "Content-Type": "application/x-www-form-urlencoded"}
+        headers["Authorization"] = f"Basic {base64.b64encode(LOGIN.encode()).decode()}"
         self._connection.request(method, path, body, headers)
         response = self._connection.getresponse()
         text = response.read().decode()
@@ -172,7 +177,9 @@ def fill_queue(queue: JobQueue, jobs: int) -> Mapping[str, str]:
 def start_subject(jobs: int) -> Iterator[Subject]:
     with LocalCluster(NODE_COUNT) as cluster:
         command = [sys.executable, str(SCRIPTS_DIR / "jobs.py"), "web", "--port", "0", "--json"]
-        with subprocess.Popen([*command, "--cluster", str(cluster.config.path)], stdout=subprocess.PIPE) as server:
+        command += ["--cluster", str(cluster.config.path)]
+        environment = os.environ | {"GLASSRAFT_WEB_LOGIN": LOGIN}
+        with subprocess.Popen(command, env=environment, stdout=subprocess.PIPE) as server:
             try:
                 assert server.stdout is not None
                 if not (line := server.stdout.readline()):
