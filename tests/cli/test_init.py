@@ -137,3 +137,12 @@ def test_module_suggests_itself_and_ignores_files_named_like_standard_modules() 
 def test_install_hint_lists_the_requirements_of_the_extra(extra: str) -> None:
     lines = (ROOT / "requirements" / f"{extra}.txt").read_text(encoding="utf-8").splitlines()
     assert REQUIREMENTS_BY_EXTRA[extra] == tuple(line for line in lines if not line.startswith("#"))
+
+
+def test_cluster_run_in_a_clone_names_init_before_any_node_starts() -> None:
+    Path("config.json").write_text(init.CONFIG_TEXT)
+    command = [sys.executable, "-m", "glassraft", "cluster", "run", "--headless"]
+    process = subprocess.run(command, env=os.environ | {"PYTHONPATH": str(ROOT)}, capture_output=True, text=True)
+    [error] = process.stderr.splitlines()
+    assert "run python -m glassraft init next to config.json" in error
+    assert (process.returncode, os.listdir()) == (2, ["config.json"])
