@@ -49,12 +49,12 @@ def checkout(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 
 def test_word_count_ignores_case_and_punctuation(checkout: Path) -> None:
-    file = checkout / "docs" / "fish.md"
+    file = checkout / "docs" / "index.md"
     file.write_text("One fish, two fish.\nRed fish -- blue (fish)!\n", encoding="utf-8")
-    assert jobs.word_count("docs/fish.md", 2) == {"lines": 2, "words": 8, "most_common": [("fish", 4), ("one", 1)]}
+    assert jobs.word_count("docs/index.md", 2) == {"lines": 2, "words": 8, "most_common": [("fish", 4), ("one", 1)]}
 
 
-@pytest.mark.parametrize("name", ["secrets.json", "docs/../secrets.json", "{}/secrets.json", "docs", "docs/missing.md"])
+@pytest.mark.parametrize("name", ["secrets.json", "docs/../secrets.json", "{}/secrets.json", "docs", "docs/lab.md"])
 def test_word_count_rejects_a_file_that_is_not_a_page_of_the_manual(checkout: Path, name: str) -> None:
     with pytest.raises(GiveUp, match="reads only pages of the manual"):
         jobs.word_count(name.format(checkout))
@@ -62,9 +62,9 @@ def test_word_count_rejects_a_file_that_is_not_a_page_of_the_manual(checkout: Pa
 
 @pytest.mark.skipif(sys.platform == "win32", reason="needs symbolic links")
 def test_word_count_follows_no_link_out_of_the_manual(checkout: Path) -> None:
-    (checkout / "docs" / "link.md").symlink_to(checkout / "secrets.json")
+    (checkout / "docs" / "index.md").symlink_to(checkout / "secrets.json")
     with pytest.raises(GiveUp, match="reads only pages of the manual"):
-        jobs.word_count("docs/link.md")
+        jobs.word_count("docs/index.md")
 
 
 def test_mandelbrot_can_be_repeated_and_leaves_one_file(checkout: Path) -> None:
