@@ -75,7 +75,7 @@ def load_user_credentials(config: Config) -> ClientCredentials:
     refuses_open_nodes = config.secrets is not None and config.access == "required"
     has_accounts = SECRETS_ENV_VAR in os.environ or (config.secrets is not None and os.access(config.secrets, os.R_OK))
     if tokens or config.secrets is None or not has_accounts:
-        hint = "" if tokens else _explain_missing_secrets(config)
+        hint = _blame_variable(config, has_accounts) if tokens else _explain_missing_secrets(config)
         return _credentials_from_config(
             config, lambda: tokens, refuses_open_nodes=refuses_open_nodes, rejection_hint=hint
         )
@@ -90,6 +90,11 @@ def load_user_credentials(config: Config) -> ClientCredentials:
         refuses_open_nodes=refuses_open_nodes,
         rejection_hint=_blame_other_project(config),
     )
+
+
+def _blame_variable(config: Config, has_accounts: bool) -> str:
+    remedy = f"unset it to use {config.secrets}" if has_accounts and config.secrets else "check its value"
+    return f"The secret comes from {CLIENT_SECRET_ENV_VAR}, which may be meant for another cluster: {remedy}"
 
 
 def _explain_missing_secrets(config: Config) -> str:

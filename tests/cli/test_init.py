@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 
 from glassraft.auth.accounts import AccountsFile
+from glassraft.auth.credentials import load_user_credentials
 from glassraft.cli import main
 from glassraft.cli.commands import init
 from glassraft.config import load
@@ -38,7 +39,7 @@ def test_existing_file_is_kept(kept: str, capsys: pytest.CaptureFixture[str]) ->
     output = capsys.readouterr().out
     assert (Path(kept).read_text(), Path("config.json").exists()) == (mine, True)
     assert f"Kept {kept}" in output
-    assert "submit greet" not in output
+    assert ("submit greet" in output) == (kept == "config.json")
 
 
 def test_each_project_gets_secrets_of_its_own_without_openssl(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
@@ -75,6 +76,17 @@ def test_older_project_gets_no_secrets_but_is_told_that_it_is_open(capsys: pytes
     assert main(["init"]) == 0
     assert not Path("secrets.json").exists()
     assert 'config.json has no "secrets"' in capsys.readouterr().out
+    assert Path("tasks.py").exists()
+
+
+def test_secret_of_another_cluster_is_named(
+    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    monkeypatch.setenv("GLASSRAFT_SECRET", "apps:for-staging")
+    assert main(["init"]) == 0
+    assert "First unset GLASSRAFT_SECRET" in capsys.readouterr().out
+    hint = load_user_credentials(load("config.json")).rejection_hint
+    assert "GLASSRAFT_SECRET, which may be meant for another cluster: unset it to use" in hint
 
 
 def test_secrets_of_another_program_are_left_alone() -> None:
@@ -98,8 +110,9 @@ def test_git_adds_the_project_but_no_private_file(existing: bytes | None) -> Non
     private = ["data/node-1.queue.db-wal", "data/damaged/node-1-7/node-1.raft.db", "data/cluster.json"]
     private += ["logs/node-1.2.jsonl", "logs/node-1.log", "logs/launcher.jsonl", "run.pyz"]
     private += ["tls/authority.key", "tls-new/node-1.key", "orders.backup", "orders.backup.x.part"]
+    private += ["orders.backup.cluster-a28e90e5e09ed"]
     private += ["queue.db", "queue.db-wal", ".queue.db.lock", "jobs.csv.submitting"]
-    public = ["data/prices.csv", "logs/README.md", "shop/backup.py", "tls/authority.pem"]
+    public = ["data/prices.csv", "logs/README.md", "shop/backup.py", "compose.backup.yml", "tls/authority.pem"]
     if existing is not None:
         Path(".gitignore").write_bytes(existing)
         private.append(".env")

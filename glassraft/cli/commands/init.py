@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Final
 
 from glassraft.auth.accounts import parse_accounts
+from glassraft.auth.credentials import CLIENT_SECRET_ENV_VAR
 from glassraft.auth.secret_generation import create_secrets_file
 from glassraft.cli.options import CommandRegistry
 from glassraft.client.addresses import CLUSTER_ENV_VAR
@@ -46,7 +47,15 @@ def greet(name: str) -> str:
     return f"Hello, {name}!"
 '''
 
-PRIVATE_FILE_PATTERNS: Final = ("/tls*/*.key", "*.backup*", "queue.db*", ".queue.db.*", "*.submitting*", "run.pyz")
+_BACKUP_PATTERNS: Final = ("*.backup", "*.backup.cluster-*", "*.backup*.part")
+PRIVATE_FILE_PATTERNS: Final = (
+    "/tls*/*.key",
+    *_BACKUP_PATTERNS,
+    "queue.db*",
+    ".queue.db.*",
+    "*.submitting*",
+    "run.pyz",
+)
 """Git patterns for the keys, backups, embedded queues, journals and packed runs that the manual's commands create."""
 
 
@@ -64,7 +73,7 @@ def _init_command(options: argparse.Namespace) -> None:
         raise ConfigError(f"{error}. If the file belongs to another program, use another directory") from None
     _extend_gitignore(_list_private_patterns(config))  # First, so that the secrets never exist without it.
     _create_secrets(config)
-    if is_new:
+    if is_new or config.secrets is None:  # Otherwise this is a clone, which has its own tasks.
         _create_sample(config)
 
 
@@ -74,6 +83,8 @@ def _create_sample(config: Config) -> None:
     # A checkout's scripts, and any command if the variable is set, would otherwise select another cluster.
     is_default = find_default_path_for_command().resolve() == config.path and not os.environ.get(CLUSTER_ENV_VAR)
     files = ("--tasks", TASKS_FILE) if is_default else ("--tasks", TASKS_FILE, "--config", CONFIG_FILE)
+    if config.secrets is not None and os.environ.get(CLIENT_SECRET_ENV_VAR):
+        print(f"\nFirst unset {CLIENT_SECRET_ENV_VAR}, which would be used instead of this project's secrets.")
     print(f"\nStart the nodes and a worker:\n    {format_command('cluster run --headless', *files)}")
     print(f"Then submit a job from a second terminal:\n    {format_command('submit', *job, *files, '--wait')}")
 
@@ -105,7 +116,10 @@ def _choose_secrets_file_name() -> str:
 def _create_secrets(config: Config) -> None:
     """Create the secrets file that `config` names, or report why none is created."""
     if config.secrets is None:
-        print(f'{CONFIG_FILE} has no "secrets", so anyone who reaches its nodes can read and submit jobs.')
+        print(
+            f'{CONFIG_FILE} has no "secrets", so anyone who reaches its nodes can read and submit jobs. To close it, '
+            f'stop it, add "secrets": "{SECRETS_FILE}", and run this command again.'
+        )
         return
     path = _relative_to_project(config.secrets) or config.secrets
     if path.exists():
@@ -114,7 +128,10 @@ def _create_secrets(config: Config) -> None:
         create_secrets_file(path)
         print(f"Wrote {path}.")
     else:
-        print(f"Did not write {path}, because the nodes on other hosts would reject new secrets. Copy it from one.")
+        print(
+            f"Did not write {path}, because the nodes on other hosts would reject new secrets. Copy it from one, or "
+            f"for a new cluster, run {format_command('secrets', path)} once and copy that file to every host."
+        )
 
 
 def _list_private_patterns(config: Config) -> list[str]:
