@@ -38,7 +38,7 @@ MAX_REPORTED_ERRORS: Final = 3
 
 _LARGE_NUMBER: Final = re.compile(rb"\de\+?1[5-9][],}]|[^\d.]\d{16}")
 """Matches in JSON text at least the numbers from 2^53 to 2^64, which a float may have rounded."""
-_SIMPLE_DEFAULTS: Final[tuple[type, ...]] = (*JSON_SCALAR_TYPES, Enum)
+_SIMPLE_DEFAULTS: Final = (*JSON_SCALAR_TYPES, Enum)
 _OTHER_FORMS: Final[tuple[tuple[bool, tuple[type, ...]], ...]] = (
     (False, ()),
     (True, _SIMPLE_DEFAULTS),

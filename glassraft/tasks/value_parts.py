@@ -20,7 +20,7 @@ from pydantic_core import to_json
 
 from glassraft.tasks.annotation_schema import AnnotationSchema
 
-JSON_SCALAR_TYPES: Final = frozenset((str, int, float, bool, type(None)))
+JSON_SCALAR_TYPES: Final[frozenset[type]] = frozenset((str, int, float, bool, type(None)))
 
 UNSET_KEY: Final = "__unset__"
 DEFAULTS_KEY: Final = "__defaults__"
