@@ -96,19 +96,20 @@ def test_lesson_after_one_as_tall_as_a_screen_gets_the_height_of_the_course_and_
 
 
 @pytest.mark.parametrize(
-    ("screen_size", "scale", "top", "changes"),
+    ("screen_size", "scale", "corner", "changes"),
     [
-        ((1920, 1080), 1.5, 0, ["1920x960", "+0+0"]),
-        ((1366, 768), 1.0, 40, ["1366x688", "+0+40"]),
-        ((2560, 1440), 1.0, 0, ["1400x900"]),
+        ((1920, 1080), 1.5, (0, 0), ["+0+0", "1920x960"]),
+        ((1366, 768), 1.0, (0, 40), ["+0+40", "1366x688"]),
+        ((1366, 768), 1.0, (62, 0), ["+62+0", "1304x688"]),
+        ((2560, 1440), 1.0, (0, 0), ["1400x900"]),
     ],
-    ids=["laptop", "taskbar at the top", "large screen"],
+    ids=["laptop", "taskbar at the top", "taskbar on the left", "large screen"],
 )
 def test_on_windows_new_window_leaves_room_for_the_title_bar_and_the_taskbar(
-    screen_size, scale, top, changes, monkeypatch
+    screen_size, scale, corner, changes, monkeypatch
 ):
     def get_work_area(action, parameter, rectangle, flags):
-        rectangle[1] = top
+        rectangle[:] = *corner, *screen_size
 
     monkeypatch.setattr(canvas, "sys", SimpleNamespace(platform="win32"))
     monkeypatch.setattr(ctypes, "windll", Mock(user32=Mock(SystemParametersInfoW=get_work_area)), raising=False)
