@@ -44,6 +44,8 @@ def test_table_and_csv_show_a_failover_that_delays_a_single_submission(tmp_path)
     with (tmp_path / "out.csv").open(newline="") as file:
         row = next(csv.DictReader(file))
     assert (row["client_p99_ms"], row["client_max_ms"], row["lost_under_load"]) == ("2.000", "900.000", "9")
+    heading, _, _, line = format_table(RESULTS).splitlines()[:4]
+    assert row[heading.split()[-1]] == line.split()[-1]
 
 
 def make_result_with_elections(elections: int, kill: bool) -> LoadRunResult:

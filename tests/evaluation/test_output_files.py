@@ -1,13 +1,17 @@
-"""Tests that unwritable output files are reported before anything is measured."""
+"""Tests of the output files: unwritable ones are reported early, and finished runs are not lost."""
 
+import csv
 import sys
+from unittest.mock import Mock
 
 import pytest
 
+from glassraft.errors import NoQuorum
 from glassraft.evaluation.__main__ import main
 from glassraft.evaluation.benchmarks import load_and_payload, machine_baseline, simulated_elections
 from glassraft.evaluation.harness import cli_options
 from glassraft.evaluation.nemesis import cli as nemesis
+from tests.evaluation.sample_results import RESULTS
 
 
 def fail_if_called(*_, **__):
@@ -39,6 +43,20 @@ def test_missing_matplotlib_and_outdated_plots_are_reported_before_measuring(mon
     assert "pip install matplotlib" in errors
     assert "payload.png will still show an earlier run" in errors
     assert "messages.png" not in errors
+
+
+@pytest.mark.parametrize(("error", "status"), [(KeyboardInterrupt, 130), (NoQuorum("no leader"), 1)])
+def test_evaluation_that_ends_early_keeps_its_finished_runs_and_the_earlier_results(
+    monkeypatch, tmp_path, capsys, error, status
+):
+    monkeypatch.setitem(sys.modules, "matplotlib", None)
+    monkeypatch.setattr(load_and_payload, "run_benchmark", Mock(side_effect=[*RESULTS[:2], error]))
+    (tmp_path / "evaluation.csv").write_text("complete")
+    assert main(["--out", str(tmp_path)]) == status
+    assert "100 x 64 B, leader killed" in capsys.readouterr().out
+    with (tmp_path / "evaluation-partial.csv").open(newline="") as file:
+        assert [row["leader_killed"] for row in csv.DictReader(file)] == ["0", "1"]
+    assert (tmp_path / "evaluation.csv").read_text() == "complete"
 
 
 def test_unwritable_report_is_reported_before_measuring(monkeypatch, tmp_path, capsys):

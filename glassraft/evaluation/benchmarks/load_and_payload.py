@@ -9,7 +9,7 @@ import random
 import sys
 import threading
 import time
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from contextlib import ExitStack
 from itertools import combinations
 from pathlib import Path
@@ -35,6 +35,9 @@ QUICK_OUTPUT_DIR = Path("evaluation-report")
 """The default output directory with `--quick` or `--config`, which must not overwrite the documentation's figures."""
 
 CSV_NAME = "evaluation.csv"
+PARTIAL_CSV_NAME = "evaluation-partial.csv"
+"""The file for the finished runs of an evaluation that ends early, which must not replace complete results."""
+
 DEFAULT_NODE_COUNT = 3
 SMALL_PAYLOAD_BYTES = 64
 FAILOVER_RUN_PAYLOAD_BYTES = 10 * 1024
@@ -198,6 +201,14 @@ def _check_matplotlib(plot_paths: Iterable[Path]) -> bool:
     return True
 
 
+def _report_results(results: Sequence[LoadRunResult], csv_path: Path) -> None:
+    try:
+        console.print_line(format_table(results))
+    finally:  # A closed terminal must not cost the results.
+        write_csv(results, csv_path)
+    console.print_line(f"wrote {csv_path}")
+
+
 def run_from_cli(options: argparse.Namespace) -> int:
     configured_nodes, settings = _read_cluster(options.config)
     nodes = options.nodes or configured_nodes
@@ -217,15 +228,18 @@ def run_from_cli(options: argparse.Namespace) -> int:
     out.mkdir(parents=True, exist_ok=True)
     cli_options.check_writable(csv_path, *plot_paths.values())
     can_plot = _check_matplotlib(plot_paths.values())
+    results: list[LoadRunResult] = []
     try:
         with Progress("submissions", sum(spec.submissions for spec in planned)) as progress:
-            results = [run_benchmark(spec, nodes, options.seed, progress.advance, settings) for spec in planned]
+            for spec in planned:
+                result = run_benchmark(spec, nodes, options.seed, progress.advance, settings)
+                results.append(result)
     except KeyboardInterrupt:
-        print("evaluation: interrupted, nothing was written", file=sys.stderr)
+        print(f"evaluation: interrupted after {len(results)} of {len(planned)} runs", file=sys.stderr)
         return console.EXIT_INTERRUPTED
-    console.print_line(format_table(results))
-    write_csv(results, csv_path)
-    console.print_line(f"wrote {csv_path}")
+    finally:
+        if results:
+            _report_results(results, csv_path if len(results) == len(planned) else out / PARTIAL_CSV_NAME)
     if can_plot:
         for path in plot_paths.values():
             path.unlink(missing_ok=True)  # An old plot would not match the new CSV file.

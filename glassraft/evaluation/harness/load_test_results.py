@@ -152,7 +152,8 @@ def _percentile_columns(name: str, times: Percentiles) -> dict[str, object]:
 def format_table(results: Sequence[LoadRunResult]) -> str:
     """Format load benchmark results as a text table with one line per run."""
     head = (
-        f"{'run':<30}{'submissions/s':>13}{'median ms':>11}{'slowest ms':>12}{'messages':>10}{'per job':>9}{'lost':>6}"
+        f"{'run':<30}{'submissions/s':>13}{'median ms':>11}{'slowest ms':>12}{'messages':>10}{'per job':>9}"
+        f"{'lost_under_load':>17}"
     )
     lines = [head, "-" * len(head)]
     for result in results:
@@ -160,7 +161,7 @@ def format_table(results: Sequence[LoadRunResult]) -> str:
         lines.append(
             f"{result.spec!s:<30}{result.metrics.jobs_per_s:>13.0f}"
             f"{result.median_latency_ms:>11.1f}{result.max_latency_ms:>12.1f}"
-            f"{messages.sent:>10}{result.messages_per_job:>9.1f}{messages.lost:>6}"
+            f"{messages.sent:>10}{result.messages_per_job:>9.1f}{messages.lost:>17}"
         )
     return "\n".join([*lines, *TABLE_LEGEND, *describe_unplanned_elections(results)])
 
