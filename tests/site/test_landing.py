@@ -216,12 +216,21 @@ def test_kill_acts_on_the_copies_that_are_shown_and_the_job_runs_once(copies, su
 def test_limited_number_of_submissions_wait_for_a_leader():
     with open_landing() as landing:
         landing.visitor.press(*"12345", *"s" * (MAX_PENDING_SUBMISSIONS + 1))
-        assert landing.window.view.notice == "too many requests are waiting"
+        assert landing.window.view.notice == "cannot submit a job: 10 earlier ones are not committed yet"
         landing.run_for(10)
         landing.visitor.press(*"12345")
         landing.run_until(lambda: landing.job_states == ["succeeded"] * MAX_PENDING_SUBMISSIONS)
         landing.visitor.press("s")
         landing.run_until(lambda: "running" in landing.job_states)
+
+
+@pytest.mark.thorough
+def test_refused_submission_is_not_blamed_on_a_healthy_leader():
+    with open_landing() as landing:
+        landing.visitor.press(*"s" * (MAX_PENDING_SUBMISSIONS + 4))
+        assert "No leader" not in landing.read()
+        landing.run_until(lambda: len(landing.job_states) == MAX_PENDING_SUBMISSIONS)
+        assert "No leader" not in landing.read()
 
 
 def test_action_ends_the_banner_about_an_earlier_action():

@@ -108,13 +108,11 @@ class SelfRunningCluster(ReadOnlyClusterControls):
         if action == "restart":
             return not self.is_node_running(id), "it is already running"
         if action == "submit":
-            return True, ""
+            has_room = self._world.pending_submissions < MAX_PENDING_SUBMISSIONS
+            return has_room, f"{MAX_PENDING_SUBMISSIONS} earlier ones are not committed yet"
         return super().can_perform_operation(action, id)
 
     def submit_sample_jobs(self, on_end: Callable[[bool], None] = lambda has_failed: None) -> str | None:
-        if self._world.pending_submissions >= MAX_PENDING_SUBMISSIONS:
-            on_end(True)
-            return "too many requests are waiting"
         self._world.submit_job(on_end)
         return "the client waits for a leader" if self._world.newest_leader is None else None
 

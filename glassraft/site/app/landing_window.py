@@ -99,6 +99,9 @@ class LandingWindow(ClusterWindowBase):
 
     def submit_job(self) -> None:
         self._prepare_for_action()
+        is_possible, reason = self.cluster.can_perform_operation("submit", 0)
+        if not is_possible:
+            return self._show_notice(f"cannot submit a job: {reason}")
         on_end = begin_request(self.model, "submit", lambda: self.cluster.now)
         if notice := self.cluster.submit_sample_jobs(on_end):
             self._show_notice(notice)
