@@ -101,7 +101,7 @@ def test_job_waits_for_a_leader_while_the_playground_is_paused(driver: Playgroun
     driver.press("s")
     driver.fire_timer(2)
     driver.click_control("f")
-    assert driver.playground.current.line == "propose n2 a"
+    assert driver.playground.current.line == "propose n2 a  # the job that waited"
 
 
 def test_menus_open_explanations_for_node_and_denied_vote(driver: PlaygroundDriver) -> None:

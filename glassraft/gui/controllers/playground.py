@@ -16,7 +16,6 @@ from glassraft.gui.controllers.base import (
 )
 from glassraft.gui.controllers.node_and_network_actions import UserActionRunner
 from glassraft.gui.model.cluster_model import ClusterModel
-from glassraft.playground.history_tree import HistoryStep
 from glassraft.playground.playground import Playground
 
 SCENARIO_COMMAND_BY_OPERATION = {"kill": "crash", "restart": "restart", "pause": "pause", "resume": "resume"}
@@ -25,6 +24,10 @@ SCENARIO_COMMAND_BY_OPERATION = {"kill": "crash", "restart": "restart", "pause":
 JOBS_PER_BURST = 5
 
 WAITING_FOR_LEADER_MESSAGE = "the client waits, and submits as soon as there is a leader"
+
+JOB_WAITS_COMMENT = "# The client has a job, and waits for a leader."
+WAITING_JOB_SUFFIX = "  # the job that waited"
+"""A waiting job is recorded in the script, so that undo, links and saved scripts include it."""
 
 
 class SynchronousActionRunner(UserActionRunner):
@@ -38,8 +41,6 @@ class PlaygroundControls:
     def __init__(self, playground: Playground, get_model: Callable[[], ClusterModel]) -> None:
         """Create the controls. `get_model` returns the model that the window currently shows."""
         self._playground, self._get_model = playground, get_model
-        self._waiting_jobs: list[HistoryStep] = []
-        """For each job that waits for a leader, the step at which the user submitted it."""
 
     def can_perform_operation(self, action: ClusterOperation, id: int) -> tuple[bool, str]:
         state = self._playground.current.process_states.get(id)
@@ -107,16 +108,16 @@ class PlaygroundControls:
         """Submit a job to the leader. Without one, keep the job for `submit_waiting_jobs`, as a client would retry."""
         if self._get_model().leader is not None:
             return self.submit_job(self._leader_id())
-        self._waiting_jobs.append(self._playground.current)
+        self._playground.run_without_delivering_messages(JOB_WAITS_COMMENT)
         return WAITING_FOR_LEADER_MESSAGE
 
     def submit_waiting_jobs(self) -> Sequence[str]:
-        """Submit the waiting jobs if there is a leader, except those of undone steps. Return the status messages."""
-        current = self._playground.current
-        if not self._waiting_jobs or self._get_model().leader is None or current.children:
+        """Submit the waiting jobs if there is a leader and no step to redo. Return the status messages."""
+        if self._get_model().leader is None or self._playground.current.children:
             return ()
-        steps, self._waiting_jobs = self._waiting_jobs, []
-        return [self.submit_sample_jobs() for step in steps if step in current.path_from_root]
+        lines = self._playground.script_lines()
+        waiting = lines.count(JOB_WAITS_COMMENT) - sum(line.endswith(WAITING_JOB_SUFFIX) for line in lines)
+        return [self.submit_job(self._leader_id(), WAITING_JOB_SUFFIX) for _ in range(waiting)]
 
     def submit_many_jobs(self) -> str:
         messages = [self.submit_sample_jobs() for _ in range(JOBS_PER_BURST)]
@@ -124,13 +125,13 @@ class PlaygroundControls:
             WAITING_FOR_LEADER_MESSAGE if self._get_model().leader is None else f"{len(messages)} jobs were submitted"
         )
 
-    def submit_job(self, id: int) -> str:
+    def submit_job(self, id: int, comment: str = "") -> str:
         """Submit a job with an unused name to the given node, and return a status message."""
         script = " ".join(line.partition("#")[0] for line in self._playground.script_lines())
         taken = {*re.findall(r"\w+", script)}
         names = chain(ascii_lowercase, (f"job{number}" for number in count(27)))
         job = next(name for name in names if name not in taken)
-        self._playground.run_without_delivering_messages(f"propose n{id} {job}")
+        self._playground.run_without_delivering_messages(f"propose n{id} {job}{comment}")
         return f"job {job} was submitted to n{id}"
 
     def explain_waiting_job(self, job: str) -> Answer:

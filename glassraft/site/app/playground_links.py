@@ -9,13 +9,14 @@ import base64
 import re
 import zlib
 from collections.abc import Sequence
+from contextlib import suppress
 from functools import lru_cache
 from typing import Final
 
 from glassraft.playground.history_tree import HistoryStep
 from glassraft.playground.playground import Playground
 from glassraft.site.app.address import LinkError
-from glassraft.site.app.script_limits import MAX_HELD_MESSAGES, MAX_TRANSCRIPT_LINES, add_steps, check_steps
+from glassraft.site.app.script_limits import add_steps, check_results, check_steps
 from glassraft.util.plurals import format_count
 
 ENCODING_VERSION: Final = "1"
@@ -74,25 +75,22 @@ def describe_script(playground: Playground, *, is_running: bool = False) -> tupl
     back = len(steps) - sum(not step.error for step in playground.current.path_from_root)
     if is_running and not back and last.played_s:
         steps.pop()
-    if sum(len(step.transcript) + 1 for step in steps[: len(steps) - back]) > MAX_TRANSCRIPT_LINES:
-        raise LinkError(f"its script causes more than {MAX_TRANSCRIPT_LINES:,} messages and state changes")
-    if any(len(step.held_messages) > MAX_HELD_MESSAGES for step in steps[: len(steps) - back]):
-        raise LinkError(f"its script has more than {MAX_HELD_MESSAGES} messages in flight")
-    lines = tuple(step.line for step in steps)
-    if back and isinstance(_try_encode(lines), LinkError):  # The current moment may fit without the undone steps.
-        lines, back = lines[:-back], 0
-    return _encode(lines), back
+    if back:
+        with suppress(LinkError):  # The current moment may fit without the undone steps.
+            return _encode(steps), back
+    return _encode(steps[: len(steps) - back]), 0
 
 
 def describe_moves(playground: Playground, start: HistoryStep) -> tuple[int, str]:
     """Return the way from `start` to the current step: the number of steps to undo, and the encoded steps to run."""
     old, new = start.path_from_root, playground.current.path_from_root
     shared = sum(one is other for one, other in zip(old, new, strict=False))
-    return len(old) - shared, _encode(tuple(step.line for step in new[shared:] if not step.error))
+    return len(old) - shared, _encode([step for step in new[shared:] if not step.error])
 
 
-def _encode(steps: tuple[str, ...]) -> str:
-    encoded = _try_encode(steps)
+def _encode(steps: Sequence[HistoryStep]) -> str:
+    check_results(steps)
+    encoded = _try_encode(tuple(step.line for step in steps))
     if isinstance(encoded, LinkError):
         raise LinkError(str(encoded))
     return encoded

@@ -14,6 +14,7 @@ from contextlib import contextmanager, suppress
 from typing import Final
 
 from glassraft.errors import GlassraftError
+from glassraft.playground.history_tree import HistoryStep
 from glassraft.playground.playground import Playground
 from glassraft.simulation.scenario import Scenario
 from glassraft.site.app.address import LinkError, shorten
@@ -75,6 +76,15 @@ def check_steps(steps: Iterable[str]) -> None:
     _require_at_most(job_count, MAX_JOBS, "jobs")
     declared = " ".join(word for words in commands if words[0] == "given" for word in words)
     _require_at_most(sum(map(_size, re.findall(r"\*(\d+)", declared))), MAX_INITIAL_NUMBER, "initial log entries")
+
+
+def check_results(steps: Sequence[HistoryStep]) -> None:
+    """Raise `LinkError` if the watcher would stop a link with these steps, which have already run."""
+    activity = sum(len(step.transcript) + 1 for step in steps)
+    _require_at_most(activity, MAX_TRANSCRIPT_LINES, "messages and state changes")
+    _require_at_most(max((len(step.process_states) for step in steps), default=0), MAX_NODES, "nodes")
+    most_held = max((len(step.held_messages) for step in steps), default=0)
+    _require_at_most(most_held, MAX_HELD_MESSAGES, "messages in flight")
 
 
 def _check_command(name: str, arguments: Sequence[str]) -> None:
