@@ -122,6 +122,8 @@ class ViewState:
     """The node from whose perspective the cluster is shown, or None to show everything."""
     notice: str = ""
     notice_until: float = 0.0
+    warning: str = ""
+    """A message about the whole picture. Unlike a notice, it neither expires nor gives way to the next."""
     skipped_events: EventsSkipped | None = None
     """The events that the picture last skipped, for as long as they are reported."""
     skipped_events_until: float = 0.0

@@ -185,6 +185,8 @@ class StudentServer(Server):
                 self._on_request_vote_reply(event)
             case inputs.Propose():
                 self._on_propose(event)
+            case inputs.Read() if self.role == "leader" and not self._appends_commands:
+                self.reject(event.completion, "not_appended")
             case inputs.Read():
                 reads.on_read(self, event)
                 self.heartbeat_due = min(self.heartbeat_due, self.now)
@@ -222,7 +224,7 @@ class StudentServer(Server):
         if self.role != "leader":
             self.reject(event.completion, "not_leader")
         elif not self._appends_commands:
-            self.reject(event.completion, "no_quorum")
+            self.reject(event.completion, "not_appended")
         elif flow_control.has_too_many_uncommitted_entries(self):
             self.reject(event.completion, "full")
         elif index := self._submit(event.command):

@@ -28,6 +28,7 @@ from glassraft.playground.history_tree import (
 from glassraft.playground.job_name_mapping import ScenarioWithJobNames
 from glassraft.raft.server import Server
 from glassraft.simulation.scenario import Scenario, ScenarioError, parse_transcript, regenerate_transcript
+from glassraft.simulation.scenario.figure_2_subset import STUDENT_SCRIPT_COMMENT
 from glassraft.simulation.scenario.network import MESSAGE_TRAVEL_MS
 from glassraft.simulation.scenario.transcript import TranscriptBlock
 from glassraft.simulation.world.node import Node
@@ -225,7 +226,8 @@ class Playground:
             text = regenerate_transcript("\n".join(self.script_lines()))
         else:  # Running the script again could end in the student's error.
             output = [line for step in self.current.path_from_root for line in step.transcript]
-            text = TranscriptBlock(self.script_lines(), output).written()
+            lines = [line for line in self.script_lines() if line != STUDENT_SCRIPT_COMMENT]
+            text = TranscriptBlock([STUDENT_SCRIPT_COMMENT, *lines], output).written()
         file.write_text(text, encoding="utf-8")
 
     def format_play_command(self, file: Path) -> str:

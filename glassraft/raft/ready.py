@@ -59,6 +59,7 @@ class RejectedClientRequest(NamedTuple):
     transfer_failed      No other server became leader within an election timeout.
     no_quorum            No majority confirmed the read in time.
     unsupported          The server has no membership changes or leadership transfer, like a Raft from the lab.
+    not_appended         The leader runs a Raft from the lab whose `on_command` appends nothing. Nothing was done.
     shutting_down        The process is shutting down.
     """
 

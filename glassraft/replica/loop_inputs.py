@@ -48,6 +48,7 @@ class RequestNotServed:
         address_taken   a member already uses the address of the node to be added; see `detail`
         no_room         there is not enough space for more jobs; see `detail`
         clock_jumped    the command's durations cannot be counted from now yet; see `detail`
+        not_appended    this leader runs a Raft from the lab whose `on_command` appends nothing
         held            an injected fault holds an earlier entry (slow_replication.py)
 
     These mean that a command may or may not be committed:

@@ -142,6 +142,9 @@ class ReplicatedQueueBackend:
             return Fault.named("busy", result.detail)
         if reason == "held":
             return Fault.named("busy", f"a paused window holds the log of n{self.id}; try again", {"is_held": True})
+        if reason == "not_appended":
+            remedy = "write it as in stage 2 of the lab, and restart the nodes"
+            return Fault.named("bad_argument", f"on_command of the leader n{self.id} appends nothing: {remedy}")
         if reason == "too_new":
             message = "this operation requires a newer Glassraft version on every node; upgrade the remaining nodes"
             self.warnings.report("version", f"rejects a command: {message}")

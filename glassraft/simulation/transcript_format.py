@@ -62,6 +62,7 @@ REJECTION_REASON_TEXTS: Final = {
     "deposed": "leadership lost",
     "overwritten": "its entry was overwritten",
     "no_quorum": "no majority is reachable",
+    "not_appended": "on_command appends nothing",
     "transferring": "leadership transfer in progress",
     "transfer_failed": "no other node became leader",
 }

@@ -133,6 +133,14 @@ def test_exception_stops_the_node_with_the_students_line(make_config, run_node, 
     assert (status, "ZeroDivisionError" in errors, "Traceback" in errors) == (2, True, False)
 
 
+def test_solution_of_stage_1_rejects_a_job_with_the_reason(make_config, run_node, raft):
+    config = make_config(1)
+    raft.write_text(REFERENCE.replace(ON_COMMAND, ""), "utf-8")
+    run_node(config, "--raft", str(raft), "--new").wait_until_serving()
+    with JobQueue(config.path, timeout_s=60) as queue, pytest.raises(GlassraftError, match="n1 appends nothing"):
+        queue.submit("primes", 1, 100)
+
+
 def test_solution_without_persist_serves_jobs_and_refuses_what_figure_2_lacks(make_config, run_node, raft, ports):
     config = make_config(1)
     raft.write_text(REFERENCE.replace("self.persist()", "pass"), "utf-8")

@@ -136,7 +136,8 @@ def test_read_waits_for_a_reply_to_a_later_request():
 
 def test_leader_without_on_command_rejects_clients_and_keeps_leading():
     server, _ = elect(load_variant(("self.log.append(Entry(self.current_term, command))", "return")))
-    assert step(server, Propose("client", COMMAND)).rejected == [("client", "no_quorum")]
+    assert step(server, Propose("client", COMMAND)).rejected == [("client", "not_appended")]
+    assert step(server, Read("reader")).rejected == [("reader", "not_appended")]
     assert step(server, TransferLeadership("operator")).rejected == [("operator", "unsupported")]
     assert (server.role, server.accepts_proposals) == ("leader", False)
 

@@ -128,6 +128,35 @@ def test_playground_sends_the_output_and_marks_the_failing_line_until_it_is_undo
     assert page.last("route")["fragment"] == "lab"
 
 
+def test_error_during_play_marks_its_line(page):
+    page.send("lab_playground", source=PRINTS_AND_RAISES, script="cluster 3\nplay 0.5")
+    page.router.window.clock.speed = 4
+    page.send("key", key="u")
+    page.run_frames(lambda: page.router.window.model.verdict)
+    assert page.last("lab_line")["line"] == 5
+
+
+def test_link_is_refused_while_the_students_playground_is_open(page):
+    page.send("lab_playground", source=REFERENCE, nodes=3)
+    assert "save them as a script" in page.last("route")["link_problem"]
+    page.send("lab_playground", source="", nodes=3)
+    assert page.last("route")["link_problem"] == ""
+
+
+def test_saved_script_opens_with_the_students_file_and_only_in_the_lab(page):
+    page.send("lab_playground", source=REFERENCE, nodes=4)
+    page.router.window.run_commands("timeout n1")
+    page.send("key", key="w")
+    saved = {"names": ["playground.txt"], "contents": [page.last("download")["base64"]]}
+    page.send("run_files", **saved)
+    page.send("lab_playground", source=PRINTS_AND_RAISES, nodes=3, script=page.last("lab_script")["script"])
+    assert (len(page.router.window.model.node_ids), page.last("lab_line")["line"]) == (4, 5)
+    page.send("address", fragment="lessons")
+    page.send("run_files", **saved)
+    assert "saved from the lab's playground" in page.last("message")["text"]
+    assert page.last("route")["fragment"] == "lessons"
+
+
 @pytest.mark.parametrize("body", ["    def on_start(self): 1 / 0", "    def on_start(self) pass"])
 def test_playground_that_cannot_start_reports_the_line(page, body):
     stdout = sys.stdout

@@ -84,8 +84,8 @@ def test_planted_mistake_is_typed_graded_and_replayed(page):
 
     start_grading(page, "safety")
     expect(page.locator("#lab-summary")).to_have_text(f"{failure.check} failed.")
-    assert page.locator("#lab-rule").text_content() == f"{failure.rule} ({failure.section})"
-    assert page.locator("#lab-explanation").text_content() == failure.explanation
+    assert page.locator("#lab-rule").text_content() == f"Rule: {failure.rule} ({failure.section})"
+    assert page.locator("#lab-explanation").text_content() == f"Problem: {failure.explanation}"
     assert page.get_by_label("Trace").text_content() == "\n".join(failure.trace)
     assert "glassraft" not in page.locator("#lab-results").text_content()
     expect(page.locator(".lab-failing-line")).to_have_text(failure.line_text)
@@ -99,6 +99,26 @@ def test_planted_mistake_is_typed_graded_and_replayed(page):
     press(page, "Replay")
     wait_for_text_in_picture(page, "Broken rule")
     expect(page.locator("#surface")).to_be_focused()
+    expect(page.locator("#lab-picture-outdated")).to_be_visible()
+    write(page, source)
+    expect(page.locator("#lab-picture-outdated")).to_be_hidden()
+
+
+def drop_on_pane(page, name, text):
+    create = "([name, text]) => { const t = new DataTransfer(); t.items.add(new File([text], name)); return t; }"
+    page.dispatch_event("#lab-handout", "drop", {"dataTransfer": page.evaluate_handle(create, [name, text])})
+
+
+def test_dropped_file_is_opened_and_a_dropped_script_runs_on_it_until_it_is_edited(page):
+    drop_on_pane(page, "my_raft.py", HEADER + "    def on_election_timeout(self): 1 / 0")
+    press(page, "Replace")
+    drop_on_pane(page, "playground.txt", "cluster 3\ntimeout n1")
+    expect(page.locator(".lab-failing-line")).to_contain_text("1 / 0")
+    expect(page.locator("#lab-picture-outdated")).to_be_hidden()
+    write(page, REFERENCE)
+    press(page, "Restart the playground")
+    expect(page.locator("#lab-picture-outdated")).to_be_hidden()
+    wait_for_text_in_picture(page, "invariants hold")
 
 
 def test_unused_import_and_undefined_annotation_do_not_fail_a_correct_file(page):

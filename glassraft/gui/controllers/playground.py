@@ -126,12 +126,15 @@ class PlaygroundControls:
         )
 
     def submit_job(self, id: int, comment: str = "") -> str:
-        """Submit a job with an unused name to the given node, and return a status message."""
+        """Submit a job with an unused name to the given node, and return a status message. Raise a rejection."""
         script = " ".join(line.partition("#")[0] for line in self._playground.script_lines())
         taken = {*re.findall(r"\w+", script)}
         names = chain(ascii_lowercase, (f"job{number}" for number in count(27)))
         job = next(name for name in names if name not in taken)
         self._playground.run_without_delivering_messages(f"propose n{id} {job}{comment}")
+        for response in self._playground.current.responses:
+            if response.label == job and response.outcome.kind == "rejected":
+                raise GlassraftError(f"n{id} {response.outcome.describe(f'job {job}')}")
         return f"job {job} was submitted to n{id}"
 
     def explain_waiting_job(self, job: str) -> Answer:

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 from glassraft.events.records import Verdict
 from glassraft.gui import DisplayMissing
 from glassraft.gui.display_options import add_theme_options, theme_from_arguments
+from glassraft.lab.commands.edit_warning import warn_after_edit
 from glassraft.lab.errors import StudentError
 from glassraft.lab.loading import REFERENCE_PATH, Submission, calls_persist, load_file
 from glassraft.util import text_file_decoding
@@ -40,7 +41,9 @@ def run(options: argparse.Namespace) -> None:
     playground = create_playground(submission, options.nodes if script is None else script)
     label = Path(submission.path).name + ("" if calls_persist(submission) else ", persisted automatically")
     try:
-        PlaygroundWindow(playground, label=label, theme=theme_from_arguments(options)).run()
+        window = PlaygroundWindow(playground, label=label, theme=theme_from_arguments(options))
+        warn_after_edit(window, submission.path, submission.source)
+        window.run()
     except DisplayMissing as error:
         raise DisplayMissing(f"{error}. {format_command('lab test', submission.path)} needs no display") from None
     finally:

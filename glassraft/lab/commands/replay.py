@@ -37,10 +37,12 @@ def add_command(subparsers: "argparse._SubParsersAction[argparse.ArgumentParser]
 def run(options: argparse.Namespace) -> None:
     """Record the check, print its verdict, and show or save the run."""
     from glassraft.gui.export.screenshot import ScreenshotOptions, save_screenshot
+    from glassraft.lab.loading import read_source
     from glassraft.lab.process_grading import record_file
     from glassraft.lab.report_text import format_failure
 
     _check_outputs(options)
+    source = read_source(str(options.file))
     with tempfile.TemporaryDirectory(prefix="glassraft-replay-") as name:
         directory = Path(name)
         failure = record_file(options.file, options.check, directory)
@@ -55,7 +57,7 @@ def run(options: argparse.Namespace) -> None:
         if options.save is not None:
             _save_run(directory, options.save)
         if options.screenshot is None and options.save is None:
-            _show_run(directory, label, options)
+            _show_run(directory, label, source, options)
 
 
 def _check_outputs(options: argparse.Namespace) -> None:
@@ -75,16 +77,19 @@ def _save_run(directory: Path, target: Path) -> None:
     print(f"Saved the run. Open it with: {format_command('window --logs', target)}")
 
 
-def _show_run(directory: Path, label: str, options: argparse.Namespace) -> None:
+def _show_run(directory: Path, label: str, source: str, options: argparse.Namespace) -> None:
     from glassraft.gui.controllers.base import ReadOnlyClusterControls
     from glassraft.gui.event_sources.base import RecordedEventSource
     from glassraft.gui.windows.main import MainWindow
+    from glassraft.lab.commands.edit_warning import warn_after_edit
 
-    source = RecordedEventSource(directory)
+    events = RecordedEventSource(directory)
     controls = ReadOnlyClusterControls("this is a recorded run", directory)
     try:
         title = f"Glassraft: {options.file.name}, {options.check}"
-        MainWindow(title, source.ids, controls, source, label, theme=theme_from_arguments(options)).run()
+        window = MainWindow(title, events.ids, controls, events, label, theme=theme_from_arguments(options))
+        warn_after_edit(window, options.file, source)
+        window.run()
     except DisplayMissing as error:
         raise DisplayMissing(
             f"{error}. Add --screenshot failure.svg to save an image, or --save DIR to open the run on another computer"

@@ -5,6 +5,9 @@ from typing import Final
 
 from glassraft.simulation.scenario.syntax import ScenarioError
 
+STUDENT_SCRIPT_COMMENT: Final = "# This script is for a Raft from the lab."
+"""The first line of a script that was saved from a student's playground. Glassraft's own Raft does not run it."""
+
 EXTENSION_BY_COMMAND: Final = {
     **dict.fromkeys(("machine", "add", "remove"), "membership changes"),
     **dict.fromkeys(("damage", "scrub", "repair", "copy", "restore", "empty"), "repair of damaged disks"),

@@ -31,13 +31,14 @@ from glassraft.simulation.scenario.commands import (
 )
 from glassraft.simulation.scenario.commands.clients import ScriptedClient
 from glassraft.simulation.scenario.commands.initial_state import InitialNodeState
-from glassraft.simulation.scenario.figure_2_subset import reject_extensions
+from glassraft.simulation.scenario.figure_2_subset import STUDENT_SCRIPT_COMMENT, reject_extensions
 from glassraft.simulation.scenario.syntax import COMMANDS, ScenarioError, parse_choice, parse_node_id
 from glassraft.simulation.scenario.world import ScenarioWorld
 from glassraft.simulation.transcript_format import format_client_result, format_message, format_trace_event
 from glassraft.simulation.world import patch_production_limits
 from glassraft.simulation.world.node import Node
 from glassraft.simulation.world.patch_production_limits import ConstantOverrides
+from glassraft.util.suggested_commands import format_command
 
 COMMAND_MODULES: Final = (
     create_cluster,
@@ -137,6 +138,8 @@ class Scenario:
         Raises:
             ScenarioError: The command is invalid, or the queue rejects its arguments. The message includes the usage.
         """
+        if line == STUDENT_SCRIPT_COMMENT:
+            return self._require_student_server()
         tokens = line.partition("#")[0].split()
         if not tokens:
             remark = read_comment(line)
@@ -162,6 +165,14 @@ class Scenario:
             known = COMMANDS.get(tokens[0])
             usage = f" (usage: {'; '.join(known.usage)})" if known else ""
             raise ScenarioError(f"{line.strip()!r}: {error}{usage}") from None
+
+    def _require_student_server(self) -> None:
+        if self.student_server is None:
+            command = format_command("lab playground my_raft.py --script FILE")
+            raise ScenarioError(
+                f"the script was saved from the lab's playground: open it with `{command}`, or delete its first line "
+                "to run it with Glassraft's own Raft"
+            )
 
     def _record_pending_script_comment(self) -> None:
         if self._pending_comment and self._world is not None:

@@ -24,6 +24,11 @@ if TYPE_CHECKING:
 MAX_OUTPUT_CHARACTERS: Final = 20_000
 """The most output that one batch sends to the page, which keeps only as much."""
 
+REPLAY_HAS_NO_LINK: Final = "A link cannot hold your file or its replay. Download the file, and send that instead."
+PLAYGROUND_HAS_NO_LINK: Final = (
+    "A link cannot hold your file, which these moves need. Press W in the playground to save them as a script."
+)
+
 
 class Lab:
     """Opens the windows of the lab when the page asks for them. Only "lab_playground" runs the student's code."""
@@ -70,13 +75,14 @@ class Lab:
                 (directory / Path(name).name).write_text(text, "ascii")
             windows = SimulatedWindows(SCRIPTS_DIR, self._router.progress)
             window = windows.create_recorded(directory, self._surface, theme, RAFT_FILENAME)
-            self._show(window, f"Replay of {message['check']}", resources)
+            self._show(window, f"Replay of {message['check']}", REPLAY_HAS_NO_LINK, resources)
 
     def _open_playground(self, message: Message) -> None:
         from glassraft.gui.windows.playground import PlaygroundWindow
         from glassraft.lab.commands.new import RAFT_FILENAME
         from glassraft.lab.commands.playground import create_playground
         from glassraft.lab.loading import calls_persist, load_source
+        from glassraft.site.app.script_limits import check_steps
 
         if self._router.address.view != "lab":
             return
@@ -84,13 +90,20 @@ class Lab:
             self._bridge.send("lab_line", line=None)
             resources.enter_context(redirect_stdout(self._output))
             submission = load_source(message["source"], RAFT_FILENAME)
-            playground = create_playground(submission, message["nodes"])
+            script = message.get("script", "")
+            check_steps([script])
+            playground = create_playground(submission, script or message["nodes"])
             resources.callback(playground.close)
             label = RAFT_FILENAME + ("" if calls_persist(submission) else ", persisted automatically")
             window = PlaygroundWindow(playground, label=label, theme=theme, surface=self._surface)
             send_line = ChangeSender(self._bridge, "lab_line", line=None)
-            window.on_change(lambda: send_line(line=window.model.verdict and window.model.verdict.line))
-            self._show(window, "Playground", resources)
+
+            def mark_failing_line() -> None:
+                send_line(line=window.model.verdict and window.model.verdict.line)
+
+            window.on_change(mark_failing_line)
+            mark_failing_line()  # A script may have ended in an error.
+            self._show(window, "Playground", PLAYGROUND_HAS_NO_LINK, resources)
 
     @contextmanager
     def _replace_window(self) -> Iterator[tuple[Theme, ExitStack]]:
@@ -111,10 +124,10 @@ class Lab:
             except GlassraftError as error:
                 self._router.show_message(f"The picture cannot be opened: {error}.")
 
-    def _show(self, window: "MainWindow", title: str, resources: ExitStack) -> None:
+    def _show(self, window: "MainWindow", title: str, link_problem: str, resources: ExitStack) -> None:
         window.on_close(resources.pop_all().close)
         self._bridge.send("lab_opened", title=title)
-        self._router.show(window)
+        self._router.show(window, link_problem)
 
     def _send_output(self) -> None:
         if self._output.tell():

@@ -1,7 +1,8 @@
 """Files that the user chooses or drops on the page. The other end is `static/run_files.js`.
 
-A scenario script becomes a playground's link. Any other files must be a recorded run, which no link can hold.
-Of a packed run, only the event files are kept. The program inside it is never extracted, let alone run.
+A scenario script becomes a playground's link, except in the lab, where it runs on the student's Raft. Any other files
+must be a recorded run, which no link can hold. Of a packed run, only the event files are kept. The program inside it
+is never extracted, let alone run.
 """
 
 import base64
@@ -24,6 +25,7 @@ from glassraft.gui.event_sources.base import RecordedEventSource
 from glassraft.gui.surface import Surface, WindowRequest
 from glassraft.gui.windows.main import MainWindow
 from glassraft.simulation.scenario import parse_transcript, split_by_cluster
+from glassraft.simulation.scenario.figure_2_subset import STUDENT_SCRIPT_COMMENT
 from glassraft.site.app.address import Address, LinkError
 from glassraft.site.app.bridge import Message
 from glassraft.site.app.places import address_of_request
@@ -92,8 +94,11 @@ class _UntrustedRunWindow(MainWindow):
             self.on_error(GlassraftError(f"one of its events is malformed ({type(error).__name__}: {error})"))
 
 
-def open_files(message: Message, show_message: ShowMessage) -> Address | RecordedRun | None:
-    """Return the script's address or the run in a "run_files" message. If there is neither, explain why."""
+def open_files(message: Message, show_message: ShowMessage, *, is_in_lab: bool) -> Address | str | RecordedRun | None:
+    """Return the run or script in a "run_files" message, or else explain why there is neither.
+
+    In the lab, a script is returned as its text, and elsewhere as its address.
+    """
     first, *others = message["names"]
     name = first + (f" and {format_count(len(others), 'other file')}" if others else "")
     try:
@@ -103,7 +108,8 @@ def open_files(message: Message, show_message: ShowMessage) -> Address | Recorde
             raise GlassraftError("it cannot be read; if it is a directory, choose the files in it")
         contents = [base64.b64decode(each) for each in message["contents"]]
         if not others and first.lower().endswith(".txt"):
-            return _address_of_script(contents[0])
+            script = _read_script(contents[0])
+            return script if is_in_lab else _address_of_script(script)
         return RecordedRun(name, zip(message["names"], contents, strict=True))
     except GlassraftError as error:
         report_problem(name, error, show_message)
@@ -119,8 +125,14 @@ def report_problem(name: str, error: GlassraftError, show_message: ShowMessage) 
     show_message(f"{text} Try the desktop window:", format_command(command))
 
 
-def _address_of_script(data: bytes) -> Address:
-    """Return the address of a playground that has run the first scenario of a file."""
+def _address_of_script(script: str) -> Address:
+    if STUDENT_SCRIPT_COMMENT in script.splitlines():
+        raise GlassraftError("it was saved from the lab's playground; in the lab, choose File > Run a saved script")
+    return address_of_request(WindowRequest("playground", script=script))
+
+
+def _read_script(data: bytes) -> str:
+    """Return the script lines of the first scenario of a file."""
     if len(data) > MAX_SCRIPT_FILE_BYTES:
         raise LinkError(f"it is larger than the limit of {MAX_SCRIPT_FILE_BYTES:,} bytes")
     try:
@@ -131,7 +143,7 @@ def _address_of_script(data: bytes) -> Address:
     lines = [line for block in parse_transcript(scenario) for line in block.lines if line.strip()]
     if not lines:
         raise GlassraftError("it is empty")
-    return address_of_request(WindowRequest("playground", script="\n".join(lines)))
+    return "\n".join(lines)
 
 
 class RunTooLarge(GlassraftError):

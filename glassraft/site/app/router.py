@@ -84,15 +84,20 @@ class Router:
             return self.show_message(f"{problem} Try the desktop window:", format_command("window --logs RUN"))
         self._surface.call_later(0, lambda: self.go(address))
 
-    def show(self, window: Window) -> None:
-        """Start a window that a feature has created itself, without changing the address."""
+    def show(self, window: Window | None, link_problem: str = "") -> None:
+        """Start a window that a feature has created itself, without changing the address.
+
+        `link_problem` explains why a link would not lead to that window.
+        """
         self._describe = None
+        if link_problem != self._link_problem:
+            self._link_problem = link_problem
+            self._send_route("keep")
         self._set_window(window)
 
     def close_window(self) -> None:
         self._surface.reset()
-        self._describe = None
-        self._set_window(None)
+        self.show(None)
 
     def _on_address(self, message: Message) -> None:
         self._visit = message.get("visit", 0)
@@ -165,9 +170,11 @@ class Router:
     def _on_files(self, message: Message) -> None:
         from glassraft.site.app.opened_files import open_files
 
-        opened = open_files(message, self.show_message)
+        opened = open_files(message, self.show_message, is_in_lab=self.address.view == "lab")
         if isinstance(opened, Address):
             self.go(opened)
+        elif isinstance(opened, str):
+            self._bridge.send("lab_script", script=opened)
         elif opened is not None:
             before, self._run = self._run, opened
             self.go(Address("run"))

@@ -1,14 +1,15 @@
-// The File menu: downloading the student's file, and replacing it by one from disk, the skeleton or a solution.
+// The File menu: downloading the student's file, replacing it by another, and running a saved script with it.
 
 import { element, saveFile } from "./elements.js";
 import { button, notice } from "./lab_controls.js";
+import { chooseRunFiles } from "./run_files.js";
 
 const MAX_FILE_BYTES = 500_000;
 
 export const download = (text) => saveFile("my_raft.py", new Blob([text], { type: "text/x-python" }));
 
 /** Return the menu and its notice. `materials` is a promise of the skeleton and of the solutions, if any. */
-export function createFileMenu(editor, materials, dropArea) {
+export function createFileMenu(editor, materials) {
   const problem = notice("lab-file-notice");
   const input = element("input", { type: "file", accept: ".py,.txt", hidden: "" });
   const summary = element("summary", { class: "button" }, "File");
@@ -23,6 +24,7 @@ export function createFileMenu(editor, materials, dropArea) {
     {},
     item("Download my_raft.py", () => download(editor.text)),
     item("Open a file…", () => input.click()),
+    item("Run a saved script…", chooseRunFiles),
     item("Reset to the skeleton…", async () => replace("the skeleton", (await materials).skeleton)),
   );
   materials.then(({ solutions }) => {
@@ -71,15 +73,14 @@ export function createFileMenu(editor, materials, dropArea) {
     input.value = ""; // Otherwise choosing the same file again would not be a change.
   });
   const openDroppedFile = (event) => {
-    if (!event.dataTransfer.files.length) return;
+    const [file] = event.dataTransfer.files;
+    if (!file || document.body.dataset.view !== "lab") return;
+    if (!event.target.closest?.("#lab") && !/\.py$/i.test(file.name)) return;
     event.preventDefault();
-    event.stopPropagation(); // The editor would insert its text.
-    open(event.dataTransfer.files[0]);
+    event.stopPropagation(); // The editor would insert its text, and run_files.js would look for a run.
+    open(file);
   };
-  dropArea.addEventListener("dragover", (event) => {
-    if (event.dataTransfer.types.includes("Files")) event.preventDefault();
-  });
-  dropArea.addEventListener("drop", openDroppedFile, { capture: true });
+  addEventListener("drop", openDroppedFile, { capture: true });
   menu.addEventListener("keydown", ({ key }) => {
     if (key !== "Escape") return;
     menu.open = false;

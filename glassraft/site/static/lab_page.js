@@ -30,6 +30,7 @@ let editor;
 let startWatching;
 let gradedSource;
 let verdict;
+let picture; // The source behind the latest replay or playground, and the button that tries the current one instead.
 
 /** Show the lab. After a restart of Python, `rescued` has the editor's text and the text that this tab last saved. */
 export async function start(rescued) {
@@ -48,7 +49,7 @@ export async function start(rescued) {
   if (rescued) savedFile.save();
   startWatching = watchForHang(editor, savedFile);
 
-  const file = createFileMenu(editor, materials, root);
+  const file = createFileMenu(editor, materials);
   const modifier = /Mac|iPhone|iPad/.test(navigator.platform) ? "⌘" : "Ctrl+";
   const keys = element("span", { id: "lab-keys" }, `${modifier}] and ${modifier}[ indent, ${modifier}Enter grades`);
   const group = (...controls) => element("div", { class: "lab-row" }, ...controls);
@@ -73,6 +74,11 @@ export async function start(rescued) {
 function onEdit() {
   savedFile.save();
   results.setOutdated(gradedSource !== undefined && editor.text !== gradedSource);
+  compareWithPicture();
+}
+
+function compareWithPicture() {
+  pane.setOutdated(pane.hasPicture && editor.text !== picture.source && picture.remedy);
 }
 
 function grade(selection) {
@@ -90,10 +96,12 @@ function replay(check) {
   if (!grader.isRunning()) runGrader("Recording the run…", { kind: "record", source: gradedSource, check });
 }
 
-function openPlayground() {
+/** Open the playground, and run the steps of `script` in it if there is one. */
+function openPlayground(script) {
+  picture = { source: editor.takeSnapshot("playground"), remedy: button("Restart the playground", openPlayground) };
   results.clearOutput();
   startWatching();
-  send({ kind: "lab_playground", source: editor.takeSnapshot("playground"), nodes: Number(nodes.value) });
+  send({ kind: "lab_playground", source: picture.source, nodes: Number(nodes.value), script });
 }
 
 function runGrader(summary, request) {
@@ -108,6 +116,7 @@ function runGrader(summary, request) {
     },
     recording({ files }) {
       results.setSummary(verdict.summary, "failed");
+      picture = { source: request.source, remedy: button("Rerun this check", () => grade({ check: request.check })) };
       send({ kind: "lab_replay", files, check: request.check });
     },
     stopped: () => results.setSummary("Stopped.", "stopped"),
@@ -126,7 +135,11 @@ function updateButtons() {
   stopButton.ariaDisabled = !grader.isRunning();
 }
 
-on("lab_opened", ({ title }) => pane.openPicture(title));
+on("lab_script", ({ script }) => openPlayground(script));
+on("lab_opened", ({ title }) => {
+  pane.openPicture(title);
+  compareWithPicture();
+});
 on("lab_closed", () => pane.closePicture());
 on("lab_output", ({ text }) => results.addOutput(text));
 on("lab_line", ({ line }) => editor.markLine("playground", line));

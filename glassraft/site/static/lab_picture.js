@@ -19,10 +19,21 @@ export class Pane {
   };
   #widen = button("Hide the editor", () => this.#setWide(!("labWide" in document.body.dataset)), { id: "lab-widen" });
   bar = element("div", { id: "lab-tabs", class: "lab-row" }, this.#tabs.handout, this.#tabs.picture, this.#widen);
+  #outdated = notice("lab-picture-outdated");
 
   constructor() {
-    stage.prepend(this.bar, this.handout);
+    stage.prepend(this.bar, this.handout, this.#outdated.root);
     this.closePicture();
+  }
+
+  /** Say that the picture shows old code and offer the button `remedy`, or else remove that notice. */
+  setOutdated(remedy) {
+    if (remedy) this.#outdated.show("Your file has changed, but this is its old code.", remedy);
+    else this.#outdated.hide();
+  }
+
+  get hasPicture() {
+    return !this.#tabs.picture.hidden;
   }
 
   openPicture(title) {
@@ -35,6 +46,7 @@ export class Pane {
 
   closePicture() {
     this.#tabs.picture.hidden = true;
+    this.#outdated.hide();
     this.#show("handout");
   }
 

@@ -97,8 +97,8 @@ export class Results {
     ];
     const lineButton = button(`Line ${line}`, () => goToLine(line));
     const parts = [
-      element("p", { id: "lab-rule" }, element("strong", {}, rule), ` (${section})`),
-      element("p", { id: "lab-explanation" }, explanation),
+      element("p", { id: "lab-rule" }, element("strong", {}, "Rule:"), ` ${rule} (${section})`),
+      element("p", { id: "lab-explanation" }, element("strong", {}, "Problem:"), ` ${explanation}`),
       line && element("p", { id: "lab-line" }, lineButton, element("code", {}, line_text)),
       trace.length && titled("Trace", trace),
       output.length && titled("Your code printed", output),

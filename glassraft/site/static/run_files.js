@@ -28,16 +28,17 @@ async function openRun(files) {
 
 const input = element("input", { id: "run-files", type: "file", multiple: true, hidden: true });
 input.addEventListener("change", () => openRun([...input.files]).then(() => (input.value = "")));
-const button = element("button.button", { id: "open-run", onclick: () => input.click() }, "Open a run…");
+export const chooseRunFiles = () => input.click();
+const button = element("button.button", { id: "open-run", onclick: chooseRunFiles }, "Open a run…");
 button.title = "Show a packed run, the event files of a run, or a saved script. They stay on this computer.";
 document.getElementById("tools").append(button, input);
 
-// The lab's editor accepts dropped files itself.
-const isRunDrop = (event) => event.dataTransfer.types.includes("Files") && !event.target.closest?.("#lab");
+// The lab takes the files for its editor before they get here.
+const hasFiles = (event) => event.dataTransfer.types.includes("Files");
 
-addEventListener("dragover", (event) => isRunDrop(event) && event.preventDefault());
+addEventListener("dragover", (event) => hasFiles(event) && event.preventDefault());
 addEventListener("drop", (event) => {
-  if (!isRunDrop(event)) return;
+  if (!hasFiles(event)) return;
   event.preventDefault();
   openRun([...event.dataTransfer.files]);
 });

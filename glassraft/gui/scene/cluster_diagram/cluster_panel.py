@@ -134,8 +134,7 @@ def _draw_footer(context: RenderContext, displaced_notice: str) -> Iterator[Shap
     texts = [] if skipped is None else [omit_outdated_entry(skipped, context.model).text]
     if context.view.moved_on is not None:
         texts.append(context.view.moved_on.text)
-    if displaced_notice:
-        texts.append(displaced_notice)
+    texts += filter(None, (displaced_notice, context.view.warning))
     return cluster_banner.draw(context, texts) if texts else _draw_legend(context)
 
 
