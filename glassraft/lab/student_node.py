@@ -20,6 +20,7 @@ from glassraft.lab.interface import (
 )
 from glassraft.lab.line_recorder import LineRecorder
 from glassraft.lab.loading import Submission, definition_line
+from glassraft.lab.log_handlers import replacing_log_handlers
 from glassraft.lab.snapshot_interface import (
     HOW_TO_COMPACT,
     NO_SNAPSHOT,
@@ -161,7 +162,8 @@ class StudentNode:
         self._module = StudentModule(submission.code, submission.source, id, on_print)
         self.raft: Node = self._module.run(self._create_raft)
         self._line_recorder = LineRecorder(self.raft, self._module.globals, self.lines) if record_lines else None
-        self.start_result = self.call("on_start")
+        with replacing_log_handlers(id):
+            self.start_result = self.call("on_start")
 
     def _create_raft(self) -> Node:
         raft: Node = self._module.globals["Raft"](self.id, self.peers, self)

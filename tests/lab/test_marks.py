@@ -341,7 +341,7 @@ def test_time_limit_after_the_verdict_keeps_it_and_leaves_no_mark(grade_class, m
     assert grade_class({"a.py": SKELETON})["a"]["mark"] == ""
     (row,) = parse_csv(Path("lab-results.csv").read_bytes())
     assert [row[stage] for stage in STAGES] == ["failed"] * 5
-    assert not Path("out/a/results.json").exists()
+    assert "no mark yet" in json.loads(Path("out/a/results.json").read_bytes())["output"]
     assert "--time-limit" in capsys.readouterr().out
 
 

@@ -56,6 +56,27 @@ def test_undefined_name_in_another_annotation_is_harmless(code):
     load_source(f"{code}\n{REFERENCE}")
 
 
+@pytest.mark.parametrize(
+    "code",
+    [
+        "def helper(x: List[int], *rest: 'int' | None) -> Undefined: pass",
+        "class Peer: next: Peer",
+        "def helper(x: int): pass\n        assert helper.__annotations__['x'] is int",
+    ],
+)
+def test_annotation_inside_a_handler_is_harmless(code):
+    assert_passes_elections(load_variant(("self.votes = {self.id}", f"{code}\n        self.votes = {{self.id}}")))
+
+
+def test_undefined_name_in_an_annotation_does_not_hide_the_real_error():
+    assert read_error("def f(x: Undefined): pass\n1 / 0") == (2, "ZeroDivisionError: division by zero")
+
+
+def test_annotations_that_the_file_makes_strings_keep_their_text():
+    code = "def f():\n  def g(x: int): pass\n  return g\nassert f().__annotations__['x'] == 'int'"
+    load_source(f"from __future__ import annotations\n{code}\n{REFERENCE}")
+
+
 def test_file_that_reads_its_annotations_gets_objects():
     load_source(f"def f(x: int): pass\nassert f.__annotations__['x'] is int\n{REFERENCE}")
 
@@ -68,7 +89,7 @@ def test_error_is_that_of_the_file_as_written_and_the_file_prints_once():
 
 
 @pytest.mark.skipif(sys.version_info >= (3, 14), reason="this Python allows no assignment in an annotation")
-def test_error_is_kept_if_an_annotation_cannot_become_a_string():
+def test_error_is_kept_if_an_annotation_has_an_assignment():
     assert read_error("x: (y := int) = 1\n1 / 0") == (2, "ZeroDivisionError: division by zero")
 
 

@@ -18,10 +18,10 @@ from glassraft.lab.verdict import Failure
 RESULTS_FILE_NAME: Final = "results.json"
 
 
-def format_gradescope(result: StudentResult, scheme: MarkingScheme) -> bytes | None:
-    """Return a document with one test per check. Without a mark, return None, because the format requires one."""
+def format_gradescope(result: StudentResult, scheme: MarkingScheme) -> bytes:
+    """Return a document with one test per check. Without a mark, the score is 0, because the format requires one."""
     if result.outcomes is None:
-        return None
+        return _encode(0, f"There is no mark yet, and this 0 is a placeholder. {make_printable(result.doubt)}", [])
     failures = result.report.failures
     output = _format_feedback(failures[0]) if failures else "Every check passed."
     if deduction := scheme.unsafe_deduction(result.outcomes):
@@ -29,17 +29,24 @@ def format_gradescope(result: StudentResult, scheme: MarkingScheme) -> bytes | N
     if result.outcomes.get(LENIENT_CHECKS[AGREEMENT_CHECK]):
         reason = "not every node applies the commands even on a healthy network"
         output = f"Failed checks earn nothing, because {reason}.\n\n{output}"
+    if result.doubt:
+        output = f"This mark may be wrong. {make_printable(result.doubt)}\n\n{output}"
     earned = scheme.earned_points(result.outcomes)
+    tests = [
+        _describe_check(name, round(earned[name], 4), round(points, 4), result.outcomes)
+        for checks in scheme.points.values()
+        for name, points in checks.items()
+    ]
+    return _encode(scheme.mark(result.outcomes), output, tests)
+
+
+def _encode(score: float, output: str, tests: list[dict[str, object]]) -> bytes:
     document = {
-        "score": scheme.mark(result.outcomes),
+        "score": score,
         "output": output,
         "output_format": "text",  # The default would render HTML in the student's text. The tests' default does not.
         "stdout_visibility": "hidden",  # The command prints failing seeds.
-        "tests": [
-            _describe_check(name, round(earned[name], 4), round(points, 4), result.outcomes)
-            for checks in scheme.points.values()
-            for name, points in checks.items()
-        ],
+        "tests": tests,
     }
     return json.dumps(document, indent=2).encode() + b"\n"
 

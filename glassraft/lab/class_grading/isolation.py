@@ -15,8 +15,8 @@ from pathlib import Path
 from typing import Any, Final
 
 from glassraft.lab.checks import LOAD_RULE, add_commands, explain_unfinished
-from glassraft.lab.class_grading.partial_credit import Outcomes, run_remaining_checks
-from glassraft.lab.class_grading.submissions import FILE_NAME, MAX_SOURCE_BYTES, SubmittedFile
+from glassraft.lab.class_grading.partial_credit import Outcomes, list_omitted_stages, run_remaining_checks
+from glassraft.lab.class_grading.submissions import FILE_NAME, SubmittedFile
 from glassraft.lab.grader import Update, abandon_plan, make_plan
 from glassraft.lab.process_grading import grade_file, open_check_runner
 from glassraft.lab.verdict import LOAD_CHECK, Failure, Progress, Report, StageResult
@@ -39,63 +39,79 @@ class IsolatedGrader:
 
     def __init__(self, settings: GradingSettings) -> None:
         self._settings = settings
-        self._plan = make_plan(settings.stages, settings.seeds, ())
+        self.plan = make_plan(settings.stages, settings.seeds, ())
         self._closed = threading.Event()
 
-    def grade(self, path: Path, on_progress: Callable[[float], None] = lambda fraction: None) -> Report:
-        """Return the report on a file. Whatever is wrong with the file, even its absence, is a failure in it."""
-        try:
-            source = _read_submission(path)
-        except ValueError as error:
-            return self._reject(path, str(error))
+    def grade(self, file: SubmittedFile, on_progress: Callable[[float], None] = lambda fraction: None) -> Report:
+        """Return the report on a file. Whatever is wrong with the file is a failure in it."""
+        if file.read_error:
+            return self.reject(file.path, f"The file cannot be read: {file.read_error}.")
+        if not file.source.strip():
+            return self.reject(file.path, "The file is empty.")
+        return self._grade_stages(file, self._settings, on_progress)
+
+    def _grade_stages(
+        self, file: SubmittedFile, settings: GradingSettings, on_progress: Callable[[float], None]
+    ) -> Report:
         finished: list[StageResult] = []
 
         def on_update(update: Update) -> None:
             if isinstance(update, Progress):
                 on_progress(update.done / max(1, update.total))
             elif isinstance(update, StageResult):
-                finished.append(_prepare_for_results(update, path))
+                finished.append(_prepare_for_results(update, file.path))
 
-        options = {**vars(self._settings), "keep_going": True, "on_update": on_update, "stop": self._closed}
+        options = {**vars(settings), "keep_going": True, "on_update": on_update, "stop": self._closed}
         reason = "Grading was interrupted."
         if not self._closed.is_set():
-            with _scratch_directory(source) as directory:
+            with _scratch_directory(file.source) as directory:
                 try:
                     grade_file(FILE_NAME, scratch_directory=directory, **options)
                 except Exception as error:  # One submission must not cost the results of the whole class.
                     reason = f"Grading ended with an error: {error!r:.200}"
-        return abandon_plan(os.fspath(path), self._plan, finished, explain_unfinished(reason))
+        plan = make_plan(settings.stages, settings.seeds, ())
+        return abandon_plan(os.fspath(file.path), plan, finished, explain_unfinished(reason))
 
     def grade_with_partial_credit(
-        self, submission: SubmittedFile, on_progress: Callable[[float], None]
+        self, file: SubmittedFile, on_progress: Callable[[float], None]
     ) -> tuple[Report, Outcomes | None]:
         """Return the report on a file, and the outcomes for its mark, which are None if grading did not finish.
 
         The report is completed first, so the further checks cannot use up the time that it needs.
         """
         deadline = time.monotonic() + self._settings.time_limit_s
-        path = submission.path
-        report = self._reject(path, submission.problem) if submission.problem else self.grade(path, on_progress)
+        report = self.grade(file, on_progress)
         if report.is_unfinished:
             return report, None
         if any(failure.check == LOAD_CHECK for failure in report.failures):
             return report, {LOAD_CHECK: report.failures[0]}
+        plan, known = self.plan, report
+        earlier = list_omitted_stages(plan)
+        # A failure may be inherited from a stage that earns no points, and budget counts only after such stages.
+        if earlier and (report.failures or "budget" in plan):
+            plan = make_plan([*earlier, *plan], self._settings.seeds, ())
+            settings = replace(self._settings, stages=earlier, time_limit_s=deadline - time.monotonic())
+            earlier_report = self._grade_stages(file, settings, lambda fraction: None)
+            if earlier_report.is_unfinished:
+                return report, None
+            known = replace(report, stages=(*earlier_report.stages, *report.stages))
         time_left_s = deadline - time.monotonic()
         try:
             with (
-                _scratch_directory(_read_submission(path)) as directory,
+                _scratch_directory(file.source) as directory,
                 open_check_runner(FILE_NAME, directory, time_left_s, self._settings.memory_limit, self._closed) as run,
             ):
-                return report, run_remaining_checks(self._plan, report, lambda id: _summarise(run(id)))
+                return report, run_remaining_checks(plan, known, lambda id: _summarise(run(id)))
         except Exception as error:  # One submission must not cost the results of the whole class.
-            print(f"Marking {os.fspath(path)!r} ended with an error: {error!r:.200}", file=sys.stderr)
+            print(f"Marking {os.fspath(file.path)!r} ended with an error: {error!r:.200}", file=sys.stderr)
             return report, None
 
     def close(self) -> None:
         self._closed.set()
 
-    def _reject(self, path: Path, problem: str) -> Report:
-        return abandon_plan(os.fspath(path), self._plan, [], Failure(LOAD_CHECK, LOAD_RULE, "handout", problem))
+    def reject(self, path: Path, problem: str) -> Report:
+        """Return the report on a file that cannot be graded."""
+        return abandon_plan(os.fspath(path), self.plan, [], Failure(LOAD_CHECK, LOAD_RULE, "handout", problem))
 
 
 @contextmanager
@@ -104,22 +120,6 @@ def _scratch_directory(source: bytes) -> Iterator[str]:
     with tempfile.TemporaryDirectory(prefix="glassraft-class-", ignore_cleanup_errors=True) as directory:
         Path(directory, FILE_NAME).write_bytes(source)
         yield directory
-
-
-def _read_submission(path: Path) -> bytes:
-    """Return the contents of a file, or raise `ValueError` with the reason why it cannot be graded."""
-    try:
-        if not path.is_file():
-            raise ValueError(f"The file {path.name} is missing.")
-        with path.open("rb") as file:
-            source = file.read(MAX_SOURCE_BYTES + 1)
-    except OSError as error:
-        raise ValueError(f"The file cannot be read: {error.strerror}.") from None
-    if not source.strip():
-        raise ValueError("The file is empty.")
-    if len(source) > MAX_SOURCE_BYTES:
-        raise ValueError(f"The file is larger than {MAX_SOURCE_BYTES >> 20} MiB.")
-    return source
 
 
 def _prepare_for_results(stage: StageResult, path: Path) -> StageResult:

@@ -12,7 +12,13 @@ from typing import Final
 
 from glassraft.errors import BadArgument
 from glassraft.lab.checks import AGREEMENT_CHECK, HANDLER_RULE, LENIENT_CHECKS
-from glassraft.lab.class_grading.partial_credit import Outcomes, has_passed, has_passed_leniently, marked_name
+from glassraft.lab.class_grading.partial_credit import (
+    Outcomes,
+    has_passed,
+    has_passed_leniently,
+    list_omitted_stages,
+    marked_name,
+)
 from glassraft.lab.class_grading.unsafe_failures import can_elect_two_leaders, is_unsafe
 from glassraft.lab.grader import Plan, make_plan
 from glassraft.lab.verdict import ALL_STAGES, Failure
@@ -52,7 +58,7 @@ class MarkingScheme:
     """The points of each check, which are the same for the whole class.
 
     Args:
-        plan: The checks that are graded.
+        plan: The checks that earn points. A failure in an omitted earlier stage still counts as inherited.
         weights: The points of stages and the weights of checks, by name, where they differ from the defaults.
 
     Raises:
@@ -71,6 +77,10 @@ class MarkingScheme:
                 raise BadArgument(f"every check of {stage} has the weight 0; use --weight {stage}=0 instead")
             stage_points = weights.get(stage, DEFAULT_STAGE_POINTS)
             self.points[stage] = {name: stage_points * share / total for name, share in shares.items()}
+        omitted = make_plan(list_omitted_stages(plan), [0], ())
+        unmarked = {stage: dict.fromkeys(map(marked_name, checks), 0.0) for stage, checks in omitted.items()}
+        merged = unmarked | self.points
+        self._points_with_omitted = {stage: merged[stage] for stage in ALL_STAGES if stage in merged}
 
     @property
     def max_mark(self) -> float:
@@ -80,8 +90,11 @@ class MarkingScheme:
         """Return the points that each check earns, by `marked_name`."""
         earned: dict[str, float] = {}
         charged: set[Mistake] = set()
-        for stage, checks in self.points.items():
+        for stage, checks in self._points_with_omitted.items():
             mistakes = {name: _identify_mistake(failure) for name in checks if (failure := outcomes.get(name))}
+            if stage not in self.points:
+                charged.update(mistakes.values())
+                continue
             last_mistake = next(reversed(mistakes.values()), None)  # It is the reason why a check was not run.
             has_own_mistake = any(checks[name] and mistake not in charged for name, mistake in mistakes.items())
             is_unwritten = self._is_unwritten(outcomes, stage)
@@ -125,8 +138,6 @@ class MarkingScheme:
         return pass_rate * OWN_MISTAKE_FACTOR if has_own_mistake else pass_rate
 
     def _is_unwritten(self, outcomes: Outcomes, stage: str) -> bool:
-        if stage not in self.points:
-            return False
         if stage == "budget":  # It may need no code of its own, so any work beyond replication counts.
             return self._is_unwritten(outcomes, "persistence") and self._is_unwritten(outcomes, "safety")
         return not any(has_passed(outcomes, f"{stage}/{name}") for name in BASIC_CHECKS_BY_STAGE[stage])

@@ -1,6 +1,6 @@
 """Running the checks after a stage's first failure, which a mark needs and a verdict does not."""
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Collection, Mapping
 
 from glassraft.lab.checks import (
     AGREEMENT_CHECK,
@@ -12,7 +12,7 @@ from glassraft.lab.checks import (
 )
 from glassraft.lab.grader import WATCHDOG_S, Plan
 from glassraft.lab.runs.rules import Rule
-from glassraft.lab.verdict import UNFINISHED_CHECK, Failure, Report
+from glassraft.lab.verdict import ALL_STAGES, UNFINISHED_CHECK, Failure, Report
 
 Outcomes = Mapping[str, Failure | None]
 """The failure of each check, or None if it passed, by `marked_name`. A check that was not run is absent."""
@@ -30,6 +30,26 @@ def has_passed(outcomes: Outcomes, name: str) -> bool:
 def has_passed_leniently(outcomes: Outcomes, id: str) -> bool:
     """Return whether a scenario reaches its goal, even if it breaks a rule on the way."""
     return has_passed(outcomes, id) or has_passed(outcomes, LENIENT_CHECKS[id])
+
+
+def list_omitted_stages(stages: Collection[str]) -> list[str]:
+    """Return the other stages from which these can inherit a failure."""
+    return [stage for stage in ALL_STAGES[: max(map(ALL_STAGES.index, stages))] if stage not in stages]
+
+
+def list_known_outcomes(plan: Plan, report: Report) -> Outcomes:
+    """Return the outcomes that a report has already decided, for a file whose grading did not finish."""
+    known = {check.id: check.failure for stage in report.stages for check in stage.checks}
+    outcomes: dict[str, Failure | None] = {}
+    for checks in plan.values():
+        for check in checks:
+            if check.id not in known or ((failure := known[check.id]) and failure.check == UNFINISHED_CHECK):
+                outcomes.pop(marked_name(check), None)  # The seeds count only together.
+                break
+            outcomes[marked_name(check)] = failure
+            if failure:
+                break
+    return outcomes
 
 
 def run_remaining_checks(plan: Plan, report: Report, run: Callable[[str], Failure | None]) -> Outcomes | None:

@@ -20,15 +20,22 @@ _FORMULA_START: Final = re.compile(r"""(^|;)(?=[\s"]*[-=+@\uff0d\uff1d\uff0b\uff
 
 
 class StudentResult(NamedTuple):
-    """A student's name, the report on their file, and the outcomes for their mark unless grading did not finish."""
+    """A student's name, the report on their file, and the outcomes for their mark.
+
+    `doubt` is the reason why a mark may be wrong. The outcomes are then None, unless the lecturer forces a mark.
+    """
 
     name: str
     report: Report
     outcomes: Outcomes | None = None
     import_id: str = ""
+    doubt: str = ""
 
     @property
-    def stages_passed(self) -> int:
+    def stages_passed(self) -> int | None:
+        """The number of stages that passed, or None if it would be as doubtful as the withheld mark."""
+        if self.doubt and self.outcomes is None:
+            return None
         return sum(stage.status == "passed" for stage in self.report.stages)
 
 
@@ -44,25 +51,27 @@ def format_printable_failure(failure: Failure, filename: str) -> str:
 def format_csv(results: Sequence[StudentResult], seeds: str) -> bytes:
     """Return one row per student, with the verdict of each stage and the first failure."""
     stage_names = [stage.name for stage in results[0].report.stages]
-    rows: list[list[object]] = [["name", "file", "stages_passed", *stage_names, *FAILURE_COLUMNS, "seeds"]]
+    rows: list[list[object]] = [["name", "file", "stages_passed", *stage_names, *FAILURE_COLUMNS, "seeds", "doubt"]]
     for result in results:
         report = result.report
         statuses = [stage.status for stage in report.stages]
-        score = "" if report.is_unfinished else result.stages_passed
-        rows.append([result.name, report.file, score, *statuses, *_failure_cells(report.failures), seeds])
+        score = "" if result.stages_passed is None else result.stages_passed
+        rows.append([result.name, report.file, score, *statuses, *_failure_cells(report.failures), seeds, result.doubt])
     return _encode_csv(rows)
 
 
 def format_gradebook(results: Sequence[StudentResult], scheme: MarkingScheme) -> bytes:
-    """Return one row of marks per student. They are empty if grading did not finish."""
-    rows: list[list[object]] = [["name", "mark", "max_mark", *scheme.points, "failed_checks", "unsafe_deduction", "id"]]
-    for name, _, outcomes, import_id in results:
+    """Return one row of marks per student, with the reason if they are empty or doubtful."""
+    rows: list[list[object]] = [
+        ["name", "mark", "max_mark", *scheme.points, "failed_checks", "unsafe_deduction", "id", "doubt"]
+    ]
+    for name, _, outcomes, import_id, doubt in results:
         if outcomes is None:
-            rows.append([name, "", scheme.max_mark, *[""] * len(scheme.points), "", "", import_id])
+            rows.append([name, "", scheme.max_mark, *[""] * len(scheme.points), "", "", import_id, doubt])
         else:
             marks = [scheme.mark(outcomes), scheme.max_mark, *scheme.stage_marks(outcomes)]
             failed = " ".join(check for check, failure in outcomes.items() if failure)
-            rows.append([name, *marks, failed, scheme.unsafe_deduction(outcomes), import_id])
+            rows.append([name, *marks, failed, scheme.unsafe_deduction(outcomes), import_id, doubt])
     return _encode_csv(rows)
 
 
@@ -86,12 +95,12 @@ def format_junit(results: Sequence[StudentResult], seeds: str) -> bytes:
     """Return one test suite per student, with one test case per stage."""
     all_stages = [stage for result in results for stage in result.report.stages]
     root = ElementTree.Element("testsuites", _count(all_stages), name="Raft lab")
-    for name, report, *_ in results:
+    for name, report, *_, doubt in results:
         name, file = make_printable(name), make_printable(report.file)
         skipped = sum(stage.status == "skipped" for stage in report.stages)
         suite = ElementTree.SubElement(root, "testsuite", _count(report.stages), name=name, skipped=str(skipped))
         properties = ElementTree.SubElement(suite, "properties")
-        for key, value in (("file", file), ("seeds", seeds)):
+        for key, value in (("file", file), ("seeds", seeds), ("doubt", make_printable(doubt))):
             ElementTree.SubElement(properties, "property", name=key, value=value)
         for stage in report.stages:
             case = ElementTree.SubElement(suite, "testcase", classname=name, name=stage.name)

@@ -1,0 +1,210 @@
+"""A gradebook has the right mark or none, and gives the reason for each empty one."""
+
+import io
+import json
+import sys
+import zipfile
+from pathlib import Path
+from xml.etree import ElementTree
+
+import pytest
+
+from glassraft.lab import cli
+from glassraft.lab.checks import complete_failure, explain_error, explain_unfinished
+from glassraft.lab.class_grading.doubts import WEBSITE_PYTHON, doubt_authorship, doubt_failures
+from glassraft.lab.class_grading.partial_credit import list_known_outcomes
+from glassraft.lab.class_grading.submissions import MAX_SOURCE_BYTES, find_submissions
+from glassraft.lab.errors import StudentError
+from glassraft.lab.grader import follow_plan, make_plan
+from glassraft.lab.loading import SKELETON_PATH, SNAPSHOT_REFERENCE_PATH, load_source
+from glassraft.lab.verdict import LOAD_CHECK
+from tests.lab.class_files import parse_csv, write_files
+from tests.lab.variants import REFERENCE
+
+DRAFT = REFERENCE.replace("if len(self.votes) >= self.majority", "if False")
+IMPORTER = "from glassraft.lab.reference import Raft\n"
+
+
+@pytest.fixture
+def grade_class(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+    def grade(files, options="--stage elections"):
+        write_files(Path("class"), files)
+        assert cli.main(f"class class --seeds 0 --jobs 1 --gradebook marks.csv --gradescope out {options}".split()) == 0
+        return {row["name"]: row for row in parse_csv(Path("marks.csv").read_bytes())}
+
+    return grade
+
+
+def zip_files(contents):
+    with zipfile.ZipFile(buffer := io.BytesIO(), "w") as archive:
+        for name, text in contents.items():
+            archive.writestr(name, text)
+    return buffer.getvalue()
+
+
+def find_doubt(code):
+    """Return the doubt about the error that some code raises, or None if it works on this Python."""
+    source = f"{code}\n{REFERENCE}"
+    try:
+        load_source(source)
+    except StudentError as error:
+        return doubt_failures([complete_failure(explain_error(LOAD_CHECK, error), "a.py", source, can_replay=False)])
+    return None
+
+
+@pytest.mark.parametrize(
+    "code",
+    [
+        'f"{", ".join("ab")}"',
+        'f"{dict(a=1)["a"]}"',
+        'f"{1 +\n 2}"',
+        "f\"{'\\n'}\"",
+        't"{1}"',
+        "type Index = int",
+        "def first[T](items: list[T]) -> T: pass",
+        "try: pass\nexcept KeyError, IndexError: pass",
+        "from typing import override\noverride",
+        "from typing import *\noverride",
+        "import itertools\nitertools.batched",
+        "import annotationlib\nannotationlib",
+        "'a'.replace('a', 'b', count=1)",
+        "map(max, [], [], strict=True)",
+        "(1).is_integer()",
+    ],
+)
+def test_code_of_a_newer_python_works_or_is_in_doubt(code):
+    doubt = find_doubt(code)
+    assert doubt is None or (sys.version_info < WEBSITE_PYTHON and "Grade again with Python 3.14" in doubt)
+
+
+@pytest.mark.parametrize(
+    "code",
+    [
+        "if True\n  pass",
+        'print(f"{1} votes"',
+        " x = 1",
+        "sortd([])",
+        "[].apend(1)",
+        "{}.get(1, default=0)",
+        "import numpy\nnumpy",
+        "from glassraft.lab import Vote\nVote",
+        "from glassraft.lab import Entry\nEntry(trem=1)",
+    ],
+)
+def test_code_that_fails_on_every_python_is_not_in_doubt(code):
+    assert find_doubt(code) == ""
+
+
+def test_error_of_the_machine_is_in_doubt(tmp_path):
+    assert "machine may be at fault" in find_doubt(f"open({str(tmp_path / 'logs' / 'raft.log')!r}, 'w')")
+
+
+@pytest.mark.parametrize(
+    "source",
+    [
+        IMPORTER,
+        IMPORTER + "class Raft(Raft): pass",
+        REFERENCE + IMPORTER,
+        "from glassraft.lab.reference_snapshots import *",
+        "from glassraft.lab.reference import Raft as Base\nclass Raft(Base): pass",
+        "from glassraft.lab import reference\nRaft = reference.Raft",
+        "import glassraft.lab.reference\nclass Raft(glassraft.lab.reference.Raft): pass",
+    ],
+    ids=range(7),
+)
+def test_file_that_uses_the_reference_is_in_doubt_but_still_loads(source):
+    assert "imports the reference" in doubt_authorship(source.encode())
+    load_source(source)
+
+
+@pytest.mark.parametrize("line", [IMPORTER, "from glassraft.lab import reference", "import glassraft.lab.reference"])
+def test_unused_import_of_the_reference_is_not_in_doubt(line):
+    assert doubt_authorship(f"{line}\n{REFERENCE}".encode()) == ""
+
+
+def test_reference_with_snapshots_is_not_in_doubt():
+    assert doubt_authorship(SNAPSHOT_REFERENCE_PATH.read_bytes()) == ""
+
+
+def test_zip_is_read_and_copies_are_graded_once(tmp_path):
+    zipped = {"lab/my_raft.py": REFERENCE, "new.py": DRAFT, "__MACOSX/a.py": "class Raft: 1", "test.py": "pass"}
+    write_files(tmp_path, {"a/lab.zip": zip_files(zipped), "a/raft.py": REFERENCE, "a/raft_backup.py": REFERENCE})
+    [work], _ = find_submissions(tmp_path)
+    assert [file.name for file in work.candidates] == ["raft.py", "lab.zip/new.py"]
+
+
+def test_unreadable_solution_has_no_mark_and_a_missing_one_has_0(grade_class):
+    unreadable = {
+        "damaged/lab.zip": "?",
+        "packed/lab.tar.gz": "?",
+        "packed/my_raft.py": SKELETON_PATH.read_bytes(),
+        "large.py": "#" * MAX_SOURCE_BYTES + REFERENCE,
+    }
+    rows = grade_class(unreadable | {"missing/report.pdf": "?", "empty.py": ""})
+    assert {name: (row["mark"], "cannot read" in row["doubt"]) for name, row in rows.items()} == {
+        **dict.fromkeys(["damaged", "packed", "large"], ("", True)),
+        **dict.fromkeys(["missing", "empty"], ("0.0", False)),
+    }
+
+
+def test_every_format_has_the_reason_for_an_empty_mark(grade_class, capsys):
+    row = grade_class({"a/lab.rar": "?"})["a"]
+    [verdict] = parse_csv(Path("lab-results.csv").read_bytes())
+    junit = ElementTree.parse("lab-results.xml").find(".//property[@name='doubt']")
+    gradescope = json.loads(Path("out/a/results.json").read_bytes())
+    assert (row["mark"], row["elections"], verdict["stages_passed"], gradescope["score"]) == ("", "", "", 0)
+    for text in row["doubt"], verdict["doubt"], junit.get("value"), gradescope["output"], capsys.readouterr().out:
+        assert "cannot read lab.rar" in text
+
+
+@pytest.mark.thorough
+def test_marks_in_doubt_are_empty_unless_they_are_forced(grade_class):
+    files = {
+        "agree/raft.py": REFERENCE,
+        "agree/lab.zip": zip_files({"my_raft.py": REFERENCE + "# A backup\n"}),
+        "differ/my_raft.py": DRAFT,
+        "differ/my_raft (1).py": REFERENCE,
+        "imports.py": IMPORTER,
+    }
+    rows = grade_class(files)
+    assert [row["mark"] for row in rows.values()] == ["20.0", "", ""]
+    assert "my_raft (1).py 20" in rows["differ"]["doubt"]
+    forced = grade_class(files, "--stage elections --force-marks")
+    assert [(row["mark"], row["doubt"]) for row in forced.values()] == [("20.0", row["doubt"]) for row in rows.values()]
+
+
+@pytest.mark.thorough
+def test_newer_function_in_a_handler_gets_the_full_mark_or_none(grade_class):
+    source = REFERENCE.replace("self.votes = {self.id}", "self.votes = set(map(max, [self.id], [0], strict=True))")
+    assert grade_class({"a.py": source})["a"]["mark"] == ("" if sys.version_info < WEBSITE_PYTHON else "20.0")
+
+
+def test_unfinished_grading_keeps_the_checks_that_passed_but_not_some_of_the_seeds():
+    plan = make_plan(["elections"], range(2), ())
+    unfinished = {"elections/seed-1": explain_unfinished("")}
+    *_, report = follow_plan("a.py", plan, lambda check: unfinished.get(check.id), keep_going=True)
+    assert list_known_outcomes(plan, report) == {check.id: None for check in plan["elections"][:-2]}
+
+
+@pytest.mark.thorough
+def test_file_cannot_empty_that_of_another_student(grade_class, tmp_path):
+    victim = tmp_path / "class" / "zoe.py"
+    assert grade_class({"ada.py": f"open({str(victim)!r}, 'w').close()", "zoe.py": REFERENCE})["zoe"]["mark"] == "20.0"
+    assert victim.read_bytes() == b""
+
+
+@pytest.mark.thorough
+def test_later_stage_earns_the_same_with_and_without_the_earlier_one(grade_class):
+    files = {"a.py": REFERENCE.replace("self.reset_election_timer()  # Only", "# Only")}
+    together = grade_class(files, "--seeds 1 --stage elections --stage replication")["a"]
+    alone = grade_class(files, "--seeds 1 --stage replication")["a"]
+    assert float(together["replication"]) < 20
+    assert (alone["replication"], alone["max_mark"]) == (together["replication"], "20.0")
+    assert "elections" not in alone
+
+
+@pytest.mark.thorough
+def test_budget_alone_gives_a_correct_file_the_full_mark(grade_class):
+    assert grade_class({"a.py": REFERENCE}, "--stage budget")["a"]["mark"] == "20.0"
