@@ -8,6 +8,7 @@ from typing import Any
 
 from glassraft.raft.assertions import LeaderLacksCommittedEntries
 from glassraft.raft.configuration import Address
+from glassraft.raft.extensions.check_quorum import last_majority_contact_time
 from glassraft.raft.inputs import (
     ChangeMembership,
     LeaderGone,
@@ -169,8 +170,19 @@ def _handle_raft_message(replica: Replica, item: MessageArrived, now: float) -> 
         has_all = isinstance(message, AppendEntries) and message.leader_commit <= replica.server.commit_index
         if has_all and not replica.has_placeholder_queue:
             replica.caught_up_at = now
-    elif isinstance(message, AppendEntriesReply) and not message.success:
-        replica.health.check_soon_if_repair_changed(replica, message.sender)
+    elif isinstance(message, AppendEntriesReply):
+        if not message.success:
+            replica.health.check_soon_if_repair_changed(replica, message.sender)
+        elif replica.server.role == "leader":
+            _record_majority_contact(replica, now)
+
+
+def _record_majority_contact(replica: Replica, now: float) -> None:
+    """On a leader, record when a majority last confirmed it. After it steps down, its copy ages from that time."""
+    server = replica.server
+    replica.leader_contact_at = min(now, last_majority_contact_time(server))
+    if server.rules.read_may_start(server.log, server.commit_index, server.current_term):
+        replica.caught_up_at = replica.leader_contact_at
 
 
 def _record_peer_status(replica: Replica, reply: AppendEntriesReply, status: PeerStatus, now: float) -> None:

@@ -128,6 +128,7 @@ class Replica:
         self.stopping = False
         self.queue_commit_due = math.inf
         self.leader_contact_at = clock.monotonic()
+        """Monotonic time of the last message from a leader, or at which a majority last confirmed this leader."""
         self.caught_up_at = -math.inf
         """Monotonic time at which this node last had all of its leader's committed entries; initially -inf.
 
