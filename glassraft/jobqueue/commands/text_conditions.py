@@ -4,10 +4,11 @@ Bulk operations use them, so any change to what they match needs a state machine
 """
 
 import json
+import re
 import string
 from typing import Final
 
-from glassraft.jobqueue.machine.state_machine_versions import STATE_MACHINE_V9, STATE_MACHINE_V10
+from glassraft.jobqueue.machine.state_machine_versions import STATE_MACHINE_V9, STATE_MACHINE_V10, STATE_MACHINE_V12
 
 _ON_REQUEST: Final = "on request"
 _IS_CANCELLED_ON_REQUEST_SQL: Final = "error = 'cancelled by hand' OR error GLOB '*: cancelled by hand'"
@@ -45,6 +46,14 @@ _CONTAINS_OUTSIDE_ESCAPE_SQL: Final = (
 )
 """GLOB is slow, so it only confirms a match in JSON that has escapes. The spaces allow a match at the very start."""
 
+_JSON_STRING: Final = r'"(?:[^"\\]|\\["\\bfnrtu])*(?:"|\Z)'
+"""A string, which the end of the text may cut short."""
+_JSON_EXCERPT_RE: Final = re.compile(rf"(?:{_JSON_STRING}|[][{{}}:,0-9.e+\s-]|true|false|null)*", re.ASCII)
+_STRING_OR_LAYOUT_RE: Final = re.compile(
+    rf"({_JSON_STRING})|(?<=[\[{{:,])\s+(?=[^]}}\s])|(?<=[^\[{{\s])\s+(?=[]}}])", re.ASCII
+)
+"""A string, or the white space that formatting puts between two tokens. `[ ]` is not formatted JSON."""
+
 
 def build_error_condition(text: str, version: int) -> tuple[str, list[str]]:
     """Return the condition that the error in a row of `jobs` contains text, and its parameters."""
@@ -62,7 +71,7 @@ def build_arguments_condition(text: str, version: int) -> tuple[str, list[str]]:
     """Return the condition that the arguments of a row of `jobs` contain text, and its parameters."""
     alternatives = []
     values = []
-    for spelling in _list_json_spellings(text):
+    for spelling in sorted({*_list_json_spellings(text), *_list_compact_spellings(text, version)}):
         if version >= STATE_MACHINE_V9:
             marked = spelling.replace("\\\\", _BACKSLASH_MARK).replace("\\u", _UNICODE_MARK)
             alternatives.append(_CONTAINS_OUTSIDE_ESCAPE_SQL)
@@ -92,3 +101,15 @@ def _list_json_spellings(text: str) -> list[str]:
     if value:
         spellings |= {f'"{name}":{value},', f'"{name}":{value}}}', f'"{name}":"{value}"'}
     return sorted(spellings)
+
+
+def _list_compact_spellings(text: str, version: int) -> list[str]:
+    """Return how an excerpt of formatted JSON, such as `"id": 7`, is stored. It may begin inside a string."""
+    if version < STATE_MACHINE_V12 or set(text).isdisjoint('"[]{}'):  # A search for "1, 5" must not find "1,5".
+        return []
+    spellings = []
+    for opening in ("", '"'):
+        if _JSON_EXCERPT_RE.fullmatch(opening + text):
+            compact = _STRING_OR_LAYOUT_RE.sub(r"\1", opening + text).removeprefix(opening)
+            spellings.append(re.sub("[^ -~]", lambda match: json.dumps(match[0])[1:-1], compact).lower())
+    return spellings
