@@ -51,7 +51,10 @@ class Workers:
         return workers
 
     def quiet(self, worker: str) -> None:
-        """Stop a worker from claiming new jobs. Its running jobs continue.
+        """Ask a worker to stop claiming new jobs. Its running jobs continue.
+
+        `list` shows `quiet_pending` until the worker has acknowledged the request, which a leader change may undo
+        before then.
 
         Args:
             worker: Name of the worker.

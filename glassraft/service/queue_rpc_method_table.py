@@ -74,7 +74,8 @@ class WorkerRegistryRpcHandlers:
     def set_worker_paused(self, worker: str, quiet: bool) -> dict[str, Any]:
         """Stop or resume giving jobs to a worker.
 
-        Its running jobs continue, and it learns of the change at its next `Take` or `Extend`. Returns
+        Its running jobs continue, and it learns of the change at its next `Take` or `Extend`. Until its `about` repeats
+        the change, `ListWorkers` shows `"quiet_pending": true`, and a leader change may undo it. Returns
         `{"worker", "quiet"}`. The fault is `not_found` if the leader does not know the worker.
         """
         worker = self._names.resolve("worker", worker)

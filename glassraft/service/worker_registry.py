@@ -89,6 +89,8 @@ class _WorkerRecord:
     modules: ModulesByTask | None = None
     started_at: float = 0.0
     """The time since which the worker has run with `modules`, also under earlier leaders."""
+    is_quiet_pending: bool = False
+    """Whether the worker has yet to report `is_quiet` back. Until then, a new leader may not learn of it."""
 
     def find_problem(self, now: float) -> str:
         return self.problem if now < self.problem_expires_at else ""
@@ -142,6 +144,8 @@ class WorkerRegistry:
             record.last_contact_at = now
             record.queues = record.queues if queues is None else queues
             record.info = info or record.info
+            if record.info.get("quiet", False) == record.is_quiet:
+                record.is_quiet_pending = False
 
     def set_tasks(self, term: int, worker: str, tasks: frozenset[str]) -> bool:
         """Record all tasks that a worker can run. Return False if the worker is not registered."""
@@ -257,8 +261,9 @@ class WorkerRegistry:
         with self._lock:
             self._reset_if_new_term(term)
             record = self._workers.get(worker)
-            if record is not None:
+            if record is not None and record.is_quiet != is_quiet:
                 record.is_quiet = is_quiet
+                record.is_quiet_pending = True
             return record is not None
 
     def busy_slots(self, term: int | None) -> dict[str, int]:
@@ -279,6 +284,7 @@ class WorkerRegistry:
                     "queues": list(record.queues),
                     "seen_ms": int((now - record.last_contact_at) * 1_000),
                     "quiet": record.is_quiet,
+                    **({"quiet_pending": True} if record.is_quiet_pending else {}),
                     **({"problem": problem} if (problem := record.find_problem(now)) else {}),
                 }
                 for name, record in sorted(self._workers.items())

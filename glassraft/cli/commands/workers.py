@@ -59,13 +59,15 @@ def _list_workers_command(options: argparse.Namespace) -> None:
 def _pause_worker_command(options: argparse.Namespace) -> None:
     with args.open_queue(options) as queue:
         queue.workers.quiet(options.worker)
-    print_as_json_or_text(
-        options, {"worker": options.worker, "quiet": True}, lambda _: f"{options.worker} will not claim new jobs"
-    )
+    _print_request(options, "stop claiming jobs", quiet=True)
 
 
 def _resume_worker_command(options: argparse.Namespace) -> None:
     with args.open_queue(options) as queue:
         queue.workers.resume(options.worker)
-    message = f"{options.worker} will resume claiming jobs within two seconds"
-    print_as_json_or_text(options, {"worker": options.worker, "quiet": False}, lambda _: message)
+    _print_request(options, "claim jobs again", quiet=False)
+
+
+def _print_request(options: argparse.Namespace, effect: str, *, quiet: bool) -> None:
+    message = f"asked {options.worker} to {effect}; the list of workers shows this as requested until it acknowledges"
+    print_as_json_or_text(options, {"worker": options.worker, "quiet": quiet}, lambda _: message)

@@ -301,6 +301,8 @@ def format_workers(worker_list: Sequence[Mapping[str, Any]]) -> str:
 def _format_worker_status(worker: Mapping[str, Any]) -> str:
     if worker.get("seen_ms", 0) > WORKER_UNRESPONSIVE_AFTER_MS:
         return " (unresponsive)"
+    if worker.get("quiet_pending"):
+        return " (quiet requested)" if worker["quiet"] else " (resume requested)"
     return " (quiet)" if worker.get("quiet") else ""
 
 
