@@ -163,7 +163,7 @@ def test_refresh_keeps_typed_text_focus_scroll_position_and_open_details(page: "
     expect(page.locator("main")).to_be_focused()  # and not the Cancel button that took the place of Retry
 
 
-def test_refresh_stops_while_it_is_paused_or_text_is_selected(page: "Page", queue: JobQueue) -> None:
+def test_refresh_stops_while_it_is_paused(page: "Page", queue: JobQueue) -> None:
     page.add_init_script(COUNT_FETCHES)
     page.clock.install()
 
@@ -178,12 +178,41 @@ def test_refresh_stops_while_it_is_paused_or_text_is_selected(page: "Page", queu
     page.reload()
     expect(live).to_have_attribute("aria-pressed", "false")
     assert count_fetches_in_ten_seconds() == 0
-    page.get_by_role("heading", level=1).select_text()
-    live.dispatch_event("click")
-    assert count_fetches_in_ten_seconds() == 0
     queue.submit("mail.send")
-    page.evaluate("getSelection().removeAllRanges()")
+    live.click()
     expect(page.locator("#results")).to_contain_text("mail.send")
+
+
+def test_selection_pauses_the_content_visibly_but_not_the_status(
+    page: "Page", queue: JobQueue, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    from glassraft.web.data import DashboardData
+    from glassraft.web.models import ClusterStatus, NodeStatus
+
+    page.goto("/jobs")
+    live = page.get_by_role("button", name="Live refresh")
+    page.get_by_role("heading", level=1).select_text()
+    expect(live).to_have_text("Paused", use_inner_text=True)
+    queue.submit("mail.send")
+    outage = ClusterStatus([NodeStatus("n1")], problem="No quorum.")
+    monkeypatch.setattr(DashboardData, "nodes", lambda *_, **__: outage)
+    expect(page.locator("#status")).to_contain_text("0/1 nodes up")
+    assert "mail.send" not in page.locator("#results").inner_text()
+    live.click()
+    expect(live).to_have_text("Live", use_inner_text=True)
+    expect(page.locator("#results")).to_contain_text("mail.send")
+
+
+def test_notice_does_not_outlast_the_pause_of_a_queue(page: "Page", queue: JobQueue) -> None:
+    queue.submit("mail.send")
+    page.clock.install()
+    page.goto("/queue?name=default")
+    page.get_by_role("button", name="Pause", exact=True).click()
+    expect(page.get_by_role("status")).to_contain_text("Queue default was paused")
+    queue.set_queue("default", paused=False)
+    page.wait_for_load_state()
+    page.clock.fast_forward(10_000)
+    expect(page.get_by_role("status")).to_have_count(0)
 
 
 def test_page_stays_and_warns_while_a_proxy_answers_in_place_of_the_dashboard(page: "Page") -> None:
@@ -191,6 +220,7 @@ def test_page_stays_and_warns_while_a_proxy_answers_in_place_of_the_dashboard(pa
     page.route("**/queues", lambda route: route.fulfill(content_type="text/html", body="<main id=main>Log in</main>"))
     expect(page.get_by_role("alert")).to_contain_text("The dashboard is not responding")
     expect(page.get_by_role("heading", name="No queues yet")).to_be_visible()
+    expect(page.locator("#status")).to_have_attribute("hidden", "")
     page.unroute("**/queues")
     expect(page.get_by_role("alert")).to_have_count(0)
 

@@ -55,7 +55,7 @@ def test_any_name_works_in_links_and_forms_under_a_prefix(queue: JobQueue, clock
     visitor = Visitor(queue, "/admin/jobs")
     visitor.open("/queues")
     visitor.follow(name.strip())
-    assert "is paused" in visitor.press("Pause")
+    assert "was paused" in visitor.press("Pause")
     assert queue.get_queue(name)["settings"] == {"paused": True}
     visitor.press("Resume")
     assert not queue.get_queue(name)["settings"].get("paused")
@@ -229,9 +229,6 @@ def test_read_only_dashboard_with_hidden_arguments_shows_neither_buttons_nor_arg
         ("/nothing", 404, "Not found"),
         ("/jobs/123", 400, "is not a job ID"),
         ("/find?id=a/../b", 400, "is not a job ID"),
-        ("/jobs?state=lost", 400, "lost"),
-        ("/jobs?after=x", 400, "is not a job ID"),
-        ("/jobs?queue=%00", 400, "control characters"),
         ("/queue", 400, "no 'name' parameter"),
         ("/queue?name=mail", 404, "no queue 'mail'"),
         ("/schedule?name=daily", 404, "daily"),

@@ -16,7 +16,7 @@ from glassraft.jobqueue.commands.job_filters import JOB_STATES_BY_BULK_OPERATION
 from glassraft.jobqueue.states import FINISHED_STATES, RUNNING, STATES
 from glassraft.jobqueue.wording import attempt_number_per_event
 from glassraft.web import data
-from glassraft.web.models import FILTER_KEYS, JobAction
+from glassraft.web.models import AGE_FILTERS, FILTER_KEYS, JobAction
 from glassraft.web.pages.layout import blueprint, redirect_to, render_page, report_conflict, report_success
 
 STATES_BY_ACTION: Final[dict[JobAction, tuple[str, ...]]] = {
@@ -72,23 +72,31 @@ def _get_filters_of_action() -> dict[str, str]:
     return get_filters()
 
 
+def _get_age_filters() -> dict[str, str]:
+    """Return the filters by age. A bulk operation stores them as times, so its page keeps them in its address."""
+    return {key: value for key, value in get_filters().items() if key in AGE_FILTERS}
+
+
 def list_actions(state: str | None) -> Sequence[JobAction]:
     """Return the actions that apply to jobs in a state, or to some jobs if `state` is None."""
     return [action for action, states in STATES_BY_ACTION.items() if state is None or state in states]
 
 
 @blueprint.get("/jobs")
-def jobs() -> str:
+def jobs() -> str | tuple[str, int]:
     source, filters = data.current(), get_filters()
-    page = source.jobs(filters, request.args.get("after", ""))
+    form = {"filters": filters, "queue_names": [each.name for each in source.queues()[:MAX_QUEUE_SUGGESTIONS]]}
+    try:
+        page = source.jobs(filters, request.args.get("after", ""))
+    except BadRequest as error:  # The form stays, so that the visitor can correct the filter.
+        return render_page("invalid_filter.html", problem=error.description, is_static=True, **form), 400
     return render_page(
         "jobs.html",
         page=page,
         is_static=not UNINDEXED_FILTERS.isdisjoint(filters),  # Each refresh would repeat the search.
-        filters=filters,
         counts={state: source.count({**filters, "state": state}) for state in ("", *STATES)},
         actions=list_actions(filters.get("state")) if filters and (page.jobs or page.next) else (),
-        queue_names=[each.name for each in source.queues()[:MAX_QUEUE_SUGGESTIONS]],
+        **form,
     )
 
 
@@ -186,6 +194,7 @@ def confirm_bulk_action(action: JobAction) -> str:
         is_count_exact=is_count_exact,
         examples=found[:JOBS_IN_CONFIRMATION],
         before_ms=before_ms,
+        period=source.submission_period(filters, before_ms),
     )
 
 
@@ -194,11 +203,12 @@ def start_bulk_action(action: JobAction) -> Response:
     before_ms = request.form.get("before_ms", type=int)
     if before_ms is None:
         raise BadRequest("the form does not state when it was shown: reload the confirmation and submit it again")
-    return redirect_to(".bulk", id=data.current().start_bulk(action, _get_filters_of_action(), before_ms))
+    id = data.current().start_bulk(action, _get_filters_of_action(), before_ms)
+    return redirect_to(".bulk", id=id, **_get_age_filters())
 
 
 @blueprint.get("/bulk/<id>")
 def bulk(id: str) -> str:
     operation = data.current().bulk(id)
     filters = {key: value for key, value in operation["filter"].items() if key in FILTER_KEYS}
-    return render_page("bulk.html", bulk=operation, filters=filters)
+    return render_page("bulk.html", bulk=operation, filters=filters, ages=_get_age_filters())

@@ -90,8 +90,8 @@ def change_queue(action: str) -> Response:
     name = get_required("name")
     with report_conflict():
         data.current().set_paused(name, action == "pause")
-        effect = "paused. Its running jobs continue, and no others start" if action == "pause" else "no longer paused"
-        report_success(f"Queue {format_line(name, MAX_NAME_CHARS_IN_NOTICE)} is {effect}.")
+        effect = "paused. Its running jobs continue, and no others start" if action == "pause" else "resumed"
+        report_success(f"Queue {format_line(name, MAX_NAME_CHARS_IN_NOTICE)} was {effect}.")
     back = request.args.get("back")
     if back in ("overview", "queues"):
         return redirect_to(f".{back}", search=request.args.get("search"), start=request.args.get("start"))
