@@ -32,7 +32,10 @@ CHALLENGE_LESSON_FILE_STEM: Final = "22_beat_it"
 """File stem of the lesson in which the learner tries to defeat Raft. It also prefixes the keys of saved scores."""
 
 MAX_QUIZ_POINTS: Final = 60
-"""Score for answering every quiz question correctly."""
+"""The saved score for answering every quiz question correctly. Learners see the number of right answers instead."""
+
+QUIZ_QUESTION_COUNT: Final = 19
+"""The number of questions in the quiz, which the course page shows without reading them."""
 
 LESSON_SUBDIRS: Final = ("classic", "own")
 """Names of the subdirectories that contain lessons: the bundled ones, then those that users add."""

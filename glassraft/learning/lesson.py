@@ -16,6 +16,7 @@ without commands. `# Picture: queues` in the introduction selects a picture with
 
 import random
 import re
+import zlib
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Final, NamedTuple
@@ -76,6 +77,12 @@ class LessonStep:
     def original(self) -> "LessonStep":
         """The step before translation. Its words determine the picture, so that every language has the same."""
         return self.translated_from or self
+
+    @property
+    def checksum(self) -> int:
+        """A number that is the same in every language, and changes if the step's commands or choices are edited."""
+        original = self.original
+        return zlib.crc32("\n".join([*original.lines, *(choice.text for choice in original.choices)]).encode())
 
     @property
     def displayed_choices(self) -> Sequence[int]:

@@ -3,7 +3,7 @@
 The subclasses in playground_runner.py and real_cluster_runner.py execute the steps.
 """
 
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 
 from glassraft.learning.lesson import LessonError, LessonPart, LessonStep, find_correct_choice
@@ -26,11 +26,20 @@ class LessonStepWithOutcome:
     """Whether the learner changed the real cluster before the step ended, so that its output proves no answer."""
     is_skipped: bool = False
     """Whether the step ran without asking the learner, because the lesson was opened at a later point."""
+    is_restored: bool = False
+    """Whether the learner saw the result in another window, from which `scored_choice` comes."""
+
+    @property
+    def has_been_asked(self) -> bool:
+        """Whether this is a question whose result the learner has seen, after a chance to answer it."""
+        return bool(self.step.choices) and (self.is_restored or (self.transcript is not None and not self.is_skipped))
 
 
 class LessonRunner:
     """Tracks a learner's current step, answers and score while the learner works through a lesson."""
 
+    is_quiz = False
+    """Whether the progress is counted in questions instead of steps."""
     is_step_running = False
     is_waiting_for_picture = False
     """Whether a window hides the result of a step on real processes, because it has not shown the whole step yet."""
@@ -154,6 +163,24 @@ class LessonRunner:
     def select_choice(self, answer: int) -> None:
         """Record the learner's answer for the current step, if the step still accepts one."""
         if self.can_learner_still_answer and answer < len(self.current_step.choices):
-            self.current_step_with_outcome.selected_choice = answer
-            if self.current_step_with_outcome.transcript is None:
-                self.current_step_with_outcome.scored_choice = answer
+            record = self.current_step_with_outcome
+            record.selected_choice = answer
+            if record.transcript is None and not record.is_restored:
+                record.scored_choice = answer
+
+    @property
+    def answers(self) -> dict[str, int | None]:
+        """The scored answers in a form that can be saved. A question that was left unanswered has None."""
+        return {key: record.scored_choice for key, record in self._records_by_key.items() if record.has_been_asked}
+
+    def restore_answers(self, answers: Mapping[str, int | None]) -> None:
+        """Adopt the `answers` of another window, except to questions that this one has asked."""
+        for key, record in self._records_by_key.items():
+            if key in answers and not record.has_been_asked and answers[key] in (None, *record.step.displayed_choices):
+                record.scored_choice = answers[key]
+                record.is_restored = True
+                record.is_skipped = False
+
+    @property
+    def _records_by_key(self) -> dict[str, LessonStepWithOutcome]:
+        return {f"{index}:{record.step.checksum:x}": record for index, record in enumerate(self.records)}

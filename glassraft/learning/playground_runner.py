@@ -78,8 +78,12 @@ class PlaygroundLessonRunner(LessonRunner):
             self.advance_without_scoring()
 
     def advance_without_scoring(self) -> None:
-        """Do the same as `run_step_or_go_to_next`, but leave the current step's question out of the score."""
-        self.current_step_with_outcome.is_skipped = True
+        """Do the same as `run_step_or_go_to_next`, but score the current step's question only if it is restored."""
+        record = self.current_step_with_outcome
+        if record.is_restored:
+            record.selected_choice = record.scored_choice
+        else:
+            record.is_skipped = True
         self.run_step_or_go_to_next()
 
     def return_to_lesson(self) -> None:

@@ -39,8 +39,8 @@ NEXT_RULE_LESSON_BUTTON: Final = "Another rule"
 
 QUIZ_TITLE: Final = "Quiz"
 QUIZ_DESCRIPTION: Final = "The quiz from the Raft user study, with simulated runs in place of diagrams."
-QUIZ_LENGTH_LABEL: Final = "8 questions · 15 min"
-QUIZ_BEST_SCORE_LABEL: Final = "your best: {best} of 60 points"
+QUIZ_LENGTH_LABEL: Final = "{count} questions · 14 min"
+QUIZ_BEST_SCORE_LABEL: Final = "your best: {best} of {count}"
 START_QUIZ_BUTTON: Final = "Start"
 
 CHALLENGE_TITLE: Final = "Challenges"
@@ -64,8 +64,8 @@ OPEN_BUTTON: Final = "Open"
 
 TEACHERS_SECTION_TITLE: Final = "For teachers"
 TEACHERS_SECTION_DESCRIPTION: Final = (
-    "A plan for a 45-minute class, with questions and likely answers. Save handouts as PNG or SVG. Everything runs"
-    " offline, on any computer with Python."
+    "A plan for a 45-minute class, with questions and likely answers. Save handouts as PNG or SVG. The desktop"
+    " version runs offline, on any computer with Python."
 )
 LARGE_TEXT_BUTTON: Final = "Large text"
 TEACHING_PLAN_BUTTON: Final = "Teaching plan"
@@ -82,6 +82,7 @@ GLOSSARY_DESCRIPTION: Final = "Choose a term to find the lessons that use it."
 LESSON_HEADING: Final = "Lesson {number}"
 
 LESSON_PROGRESS_LABEL: Final = "step {at} of {count} · {minutes} min left"
+QUIZ_PROGRESS_LABEL: Final = "question {at} of {count} · {minutes} min left"
 LESSON_DONE_LABEL: Final = "done"
 RIGHT_ANSWER_MESSAGE: Final = "That is right."
 OTHER_ANSWER_MESSAGE: Final = "The right answer is {letter}."

@@ -4,6 +4,7 @@
 """
 
 import re
+from itertools import cycle
 
 import pytest
 
@@ -211,6 +212,7 @@ def test_lesson_is_completed_by_touch_on_a_phone(phone):
     forward, answers, questions = phone.locator("#lesson-next"), phone.locator(".answer"), 0
     expect(phone.get_by_role("heading", level=1)).to_have_text("The problem that Raft solves")
     state(phone)
+    tap_xs = cycle((8, 78))  # Two quick taps in one place would be a double tap, which advances only once.
     while forward.inner_text() != "Next lesson":
         is_question = answers.count() > 0 and forward.inner_text() == "Run this step"
         if is_question:
@@ -218,7 +220,7 @@ def test_lesson_is_completed_by_touch_on_a_phone(phone):
             expect(answers.last).to_have_attribute("aria-pressed", "true")
         expect(forward).to_be_in_viewport(ratio=1)
         before = phone.locator("#lesson").text_content()
-        forward.tap()
+        forward.tap(position={"x": next(tap_xs), "y": 15})
         expect(phone.locator("#lesson")).not_to_have_text(before)  # The click follows some time after the tap.
         state(phone)
         if is_question:

@@ -32,7 +32,8 @@ def test_only_changed_fields_are_saved_so_that_another_tab_loses_nothing():
     with visit("lesson=1", json.dumps({"lesson 2": {"step": 4}})) as visitor:
         visitor.page.send("stored_progress", text=json.dumps({"lesson 1": {"step": 0, "done": True}}))
         visitor.press(" ")
-        assert visitor.page.received("save_progress")[0]["changes"] == {"lesson 1": {"step": 1, "edition": 2}}
+        changes = visitor.page.received("save_progress")[0]["changes"]
+        assert changes == {"lesson 1": {"step": 1, "edition": 2, "answers": {}}}
         assert visitor.app.router.progress.is_lesson_done("lesson 1")
 
 

@@ -86,6 +86,15 @@ def test_quiz_question_is_answered(page):
     page.wait_for_selector('#lesson button.answer[aria-pressed="true"]:not([data-mark=""])')
 
 
+def test_double_click_on_continue_advances_one_step(page):
+    go_to(page, "lesson=1&step=1")
+    box = page.locator("#lesson-next").bounding_box()
+    double_click(page, {"x": box["x"] + box["width"] - 10, "y": box["y"] + 10})
+    page.wait_for_selector("#lesson[data-step='2']")
+    state(page)
+    assert page.locator("#lesson-next").inner_text() == "Run this step"
+
+
 def test_challenge_counts_moves(page):
     go_to(page, "game=1")
     wait_for(lambda: "12 of 12 moves left" in texts(page))

@@ -41,6 +41,8 @@ class LessonText(NamedTuple):
     """The step's explanation. It is empty until the step has run and its animation has finished."""
     violation: str = ""
     """In a comparison with a broken rule, the consequence of breaking it, once that has occurred."""
+    question: tuple[int, int] | None = None
+    """In the quiz, the number of the current question and that of all, which are shown instead of the steps."""
 
 
 def describe_lesson(runner: "LessonRunner", *, is_playing: bool, has_next_lesson: bool) -> LessonText:
@@ -57,6 +59,7 @@ def describe_lesson(runner: "LessonRunner", *, is_playing: bool, has_next_lesson
         runner.translate(_next_button_label(runner, is_playing=is_playing, has_next_lesson=has_next_lesson)),
         _list_answers(runner, is_revealed=is_revealed) if is_on_step else (),
         _explain_result(runner) if is_revealed else "",
+        question=_count_questions(runner) if runner.is_quiz else None,
     )
 
 
@@ -86,10 +89,18 @@ def _explain_result(runner: "LessonRunner") -> str:
     return runner.current_step.explanation
 
 
+def _count_questions(runner: "LessonRunner") -> tuple[int, int]:
+    """Return the number of the question that the current step asks or introduces, and the number of questions."""
+    return 1 + sum(bool(record.step.choices) for record in runner.records[: runner.step_index]), runner.question_count
+
+
 def _progress_label(runner: "LessonRunner") -> str:
     if runner.is_finished:
         return runner.translate(ui_strings.LESSON_DONE_LABEL)
     minutes = math.ceil(runner.estimated_seconds_left / 60)
+    if runner.is_quiz:
+        at, count = _count_questions(runner)
+        return runner.translate(ui_strings.QUIZ_PROGRESS_LABEL, at=at, count=count, minutes=minutes)
     return runner.translate(
         ui_strings.LESSON_PROGRESS_LABEL, at=runner.step_index + 1, count=runner.step_count, minutes=minutes
     )

@@ -32,7 +32,7 @@ from glassraft.gui.scene.side_tabs.figure_2_rules import FIGURE_2_RULES
 from glassraft.gui.view_state import ClickTarget
 from glassraft.learning import ui_strings
 from glassraft.learning.broken_rule_lessons import BrokenRuleLesson
-from glassraft.learning.course import CHALLENGE_LESSON_FILE_STEM, Chapter, Lesson
+from glassraft.learning.course import CHALLENGE_LESSON_FILE_STEM, MAX_QUIZ_POINTS, QUIZ_QUESTION_COUNT, Chapter, Lesson
 from glassraft.learning.progress import LearnerProgress
 from glassraft.learning.translations import Translator
 
@@ -169,12 +169,12 @@ class HomePage(StaticPage):
 
     def _describe_quiz(self, translate: Translator) -> Activity:
         best = self._progress.best_score("quiz")
-        status = (
-            translate(ui_strings.QUIZ_LENGTH_LABEL)
-            if best is None
-            else translate(ui_strings.QUIZ_BEST_SCORE_LABEL, best=f"{best:g}")
-        )
-        buttons = [(("quiz",), ui_strings.START_QUIZ_BUTTON)]
+        status = translate(ui_strings.QUIZ_LENGTH_LABEL, count=QUIZ_QUESTION_COUNT)
+        if best is not None:
+            right = f"{best * QUIZ_QUESTION_COUNT / MAX_QUIZ_POINTS:.0f}"
+            status = translate(ui_strings.QUIZ_BEST_SCORE_LABEL, best=right, count=QUIZ_QUESTION_COUNT)
+        is_begun = self._progress.saved_lesson_step("quiz") > 0
+        buttons = [(("quiz",), ui_strings.CONTINUE_BUTTON if is_begun else ui_strings.START_QUIZ_BUTTON)]
         return Activity(translate(ui_strings.QUIZ_TITLE), status, translate(ui_strings.QUIZ_DESCRIPTION), buttons)
 
     def _describe_games(self, translate: Translator) -> Activity:

@@ -1,7 +1,6 @@
 """The lessons and the quiz of the course in the learner's language, and their windows, which save the progress."""
 
 from collections.abc import Iterable, Sequence
-from functools import partial
 from pathlib import Path
 
 from glassraft.errors import BadArgument
@@ -51,28 +50,38 @@ class CourseLessons:
 
     def create_window(self, request: WindowRequest, surface: Surface, theme: Theme) -> SimulatedLessonWindow:
         """Return the window for a lesson or the quiz. Raises `GlassraftError` before it uses `surface`."""
-        step = request.step
+        self._progress.reload()
         parts: Sequence[LessonPart]
         if request.kind == "quiz":
             parts = [self.texts.translate_lesson_part(part) for part in read_quiz(self.directory)]
-            title, save_progress, following = self.texts(ui_strings.QUIZ_TITLE), self._save_quiz_score, None
+            name, title, following = QUIZ_SUBDIR, self.texts(ui_strings.QUIZ_TITLE), None
+            saved_step = self._progress.saved_lesson_step(name)
         elif request.number in self.lessons:
             lesson, numbers = self.lessons[request.number], list(self.lessons)
-            parts, save_progress = lesson.parts, partial(self._save_lesson_step, lesson.number)
+            name, parts = f"lesson {lesson.number}", lesson.parts
             title = f"{self.texts.name_lesson(lesson.number)}: {lesson.title}"
             following = next(iter(numbers[numbers.index(lesson.number) + 1 :]), None)
-            step = self._find_saved_step(lesson.number) if step is None else step
+            saved_step = self._find_saved_step(lesson.number)
         else:
             raise BadArgument(f"no lesson has the ID {request.number}; choose one from the list of lessons")
+        step = saved_step if request.step is None else request.step
+        kept_step = saved_step if step < saved_step else 0  # A link to an earlier step must not move the saved place.
 
         def save_progress_and_rules(guide: PlaygroundLessonRunner) -> None:
             """Save the progress and the rules seen so far, because the next part starts with a new model."""
-            save_progress(guide)
+            self._save_attempt(name, guide, kept_step)
             self._save_seen_raft_rules(window.model.rule_usage.last_uses)
 
         guide = PlaygroundLessonRunner(parts, self.texts)
+        guide.is_quiz = request.kind == "quiz"
         try:
-            guide.skip_to_step(step or 0)
+            answers = self._progress.saved_answers(name)
+            if not answers and step >= guide.step_count:  # The page with the score was reloaded.
+                answers = self._progress.saved_answers(name, of_finished_attempt=True)
+            guide.restore_answers(answers)
+            guide.skip_to_step(step)
+            if request.step is None and guide.current_step_with_outcome.is_restored:
+                guide.advance_without_scoring()  # The learner left at its result.
             window = SimulatedLessonWindow(
                 guide,
                 label=title,
@@ -96,22 +105,23 @@ class CourseLessons:
         step = self._progress.saved_lesson_step(name) + 1
         return find_step_to_resume(lesson_id, step, self._progress.saved_edition(name)) - 1
 
-    def _save_lesson_step(self, lesson_id: int, guide: PlaygroundLessonRunner) -> None:
-        """Save the current step. A finished lesson stays finished, even if another window finished it."""
-        name = f"lesson {lesson_id}"
+    def _save_attempt(self, name: str, guide: PlaygroundLessonRunner, kept_step: int) -> None:
+        """Save the answers, and the current step or a later `kept_step`. At the end, prepare a new attempt."""
         self._progress.reload()
-        is_done = guide.is_finished or self._progress.is_lesson_done(name)
-        step = 0 if guide.is_finished else guide.step_index
-        self._progress.save_record_fields(name, step=step, done=is_done, edition=CURRENT_EDITION)
+        guide.restore_answers(self._progress.saved_answers(name))  # Another window may have added some.
+        if not guide.is_finished:
+            step = max(guide.step_index, kept_step)
+            return self._progress.save_record_fields(name, step=step, edition=CURRENT_EDITION, answers=guide.answers)
+        if guide.is_quiz:
+            self._save_quiz_score(guide)
+        self._progress.save_record_fields(name, step=0, done=True, answers={}, final_answers=guide.answers)
 
     def _save_quiz_score(self, guide: PlaygroundLessonRunner) -> None:
-        """Save the best score, once the quiz is finished. Questions that a link has skipped earn no points."""
+        """Save the best score. Questions that a link has skipped earn no points."""
         right, _ = guide.score
         points = round(MAX_QUIZ_POINTS * right / guide.question_count, 1)
-        self._progress.reload()
         best = max(points, self._progress.best_score(QUIZ_SUBDIR) or 0.0)
-        if guide.is_finished:
-            self._progress.save_record_fields(QUIZ_SUBDIR, best=best)
+        self._progress.save_record_fields(QUIZ_SUBDIR, best=best)
 
     def _save_seen_raft_rules(self, applied: Iterable[str]) -> None:
         """Add the names of the `applied` Raft rules to the learner's progress. Write only if a rule is new."""

@@ -130,6 +130,8 @@ class LessonWindowBase(MainWindow, ABC):
 
     def _on_click(self, event: PointerPressed) -> None:
         match self.panels.clickable_element_at(event):
+            case ("choice" | "lesson", _) if event.is_double:
+                pass  # The first click may have led to a question, which the second would answer or reveal.
             case ("choice", int(index)):
                 self.select_choice(index)
             case ("lesson", "on"):

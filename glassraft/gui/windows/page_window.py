@@ -146,6 +146,8 @@ class PageWindow(Window):
                 self._on_key_press(event)
             case PointerMoved(panel, x, y):
                 self._set_hovered_element(panel, self.clickable_element_at(panel, x, y))
+            case PointerPressed(is_double=True):
+                pass  # The first click has acted, and may have changed what is under the pointer.
             case PointerPressed(panel, x, y, "left") if target := self.clickable_element_at(panel, x, y):
                 self.activate_element(target)
             case Scrolled(_, notches_up):

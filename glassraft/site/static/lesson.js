@@ -12,12 +12,15 @@ const PANEL_MARGIN_PX = 8;
 let shown;
 let panelBoxes;
 
-const act = (action, fields = {}) => send({ kind: "lesson_action", action, ...fields }, { droppable: true });
+/** Ignore the second click of a double click. The first may have led to a question, which it would answer or reveal. */
+function act(click, action, fields = {}) {
+  if (click.detail < 2) send({ kind: "lesson_action", action, ...fields }, { droppable: true });
+}
 part("back").onclick = (event) => {
-  act("back");
+  act(event, "back");
   leaveButtonAfterClick(event);
 };
-part("next").onclick = () => act("next");
+part("next").onclick = (event) => act(event, "next");
 
 /** After a click or tap, Space should continue the lesson, as on the desktop, and not press the same button again. */
 function leaveButtonAfterClick(event) {
@@ -26,7 +29,7 @@ function leaveButtonAfterClick(event) {
 
 function createAnswer({ choice }) {
   const onclick = (event) => {
-    act("choose", { choice });
+    act(event, "choose", { choice });
     leaveButtonAfterClick(event);
   };
   const letter = element("span.letter");

@@ -46,7 +46,8 @@ SEGMENTS_PER_BRANCH_CURVE: Final = 12
 STEP_CLICK_RADIUS_PX: Final = 9.0
 
 MIN_WIDTH_FOR_HINT_BESIDE_BUTTONS: Final = 820.0
-HINT_LINE_HEIGHT: Final = 17.0
+HINT_FONT, GOAL_FONT = "label", "larger strong"
+LINE_HEIGHTS_BY_FONT: Final = {HINT_FONT: 17.0, GOAL_FONT: 26.0}
 
 
 class HistoryStepLabel(NamedTuple):
@@ -65,11 +66,9 @@ def draw(context: RenderContext, current_step: "HistoryStep") -> DisplayList:
     ]
     on_path = {step.serial for step in current_step.path_from_root}
     current_row = next(i for i, row in enumerate(rows) if current_step in row.steps)
-    top = (
-        _lay_out_buttons(context)[-1][2].y1
-        + 5
-        + HINT_LINE_HEIGHT * len(_wrap_hint_below_buttons(context, current_step))
-    )
+    hint, _, font = _hint_with_colour_and_font(context, current_step)
+    hint_height = LINE_HEIGHTS_BY_FONT[font] * len(_wrap_hint_below_buttons(context, hint, font))
+    top = _lay_out_buttons(context)[-1][2].y1 + 5 + hint_height
     max_rows = max(1, int((context.height - top - 14) / MIN_BRANCH_ROW_HEIGHT))
     first = max(0, min(current_row - max_rows // 2 + context.view.branch_list_scroll, len(rows) - max_rows))
     shown = range(first, min(len(rows), first + max_rows))
@@ -133,15 +132,16 @@ def _draw_title_row(context: RenderContext, current_step: "HistoryStep", count: 
         shapes += draw_button(
             theme, key, label, box, background=theme.panel, is_hovered=is_hovered, is_primary=is_chosen
         )
-    areas, x, y = [ClickableArea(target, box) for target, _, box in buttons], box.x1 + 6, box.y1 + 14
+    areas, x = [ClickableArea(target, box) for target, _, box in buttons], box.x1 + 6
     hint, colour, font = _hint_with_colour_and_font(context, current_step)
-    if lines := _wrap_hint_below_buttons(context, current_step):
-        shapes += [
-            Text(f"runs hint {i}", 12, y + i * HINT_LINE_HEIGHT, line, colour, font) for i, line in enumerate(lines)
-        ]
-    else:
+    lines = _wrap_hint_below_buttons(context, hint, font)
+    for i, line in enumerate(lines):
+        y = box.y1 + 5.5 + (i + 0.5) * LINE_HEIGHTS_BY_FONT[font]
+        shapes.append(Text(f"runs hint {i}", 12, y, line, colour, font))
+    if not lines:
         available = context.width - x - context.measure(count, "label") - 50
         shapes.append(Text("runs hint", x + 10, 22, hint, colour, font, max_width=available))
+    if context.width >= MIN_WIDTH_FOR_HINT_BESIDE_BUTTONS:
         shapes.append(Text("runs count", context.width - 24, 22, count, theme.muted, "label", "e"))
     return DisplayList(tuple(shapes), tuple(areas))
 
@@ -149,17 +149,18 @@ def _draw_title_row(context: RenderContext, current_step: "HistoryStep", count: 
 def _hint_with_colour_and_font(context: RenderContext, current_step: "HistoryStep") -> tuple[str, str, str]:
     theme, goal = context.theme, evaluate_challenge(current_step)
     if context.is_simulation_running:
-        return "Pause to deliver each message yourself, or to go back in time", theme.muted, "label"
+        return "Pause to deliver each message yourself, or to go back in time", theme.muted, HINT_FONT
     if goal is None:
-        return "History: acting on an earlier step starts a new branch", theme.muted, "label"
-    return goal.message, theme.success if goal.is_over else theme.ink, "strong"
+        return "History: acting on an earlier step starts a new branch", theme.muted, HINT_FONT
+    if not goal.is_over:
+        return goal.message, theme.ink, GOAL_FONT
+    return goal.message, theme.warning if goal.winning_moves is None else theme.success, GOAL_FONT
 
 
-def _wrap_hint_below_buttons(context: RenderContext, current_step: "HistoryStep") -> Sequence[str]:
-    """Return the lines of the hint, or none if the panel is wide enough to show it beside the buttons."""
-    if context.width >= MIN_WIDTH_FOR_HINT_BESIDE_BUTTONS:
+def _wrap_hint_below_buttons(context: RenderContext, hint: str, font: str) -> Sequence[str]:
+    """Return the lines of the hint, or none if it goes beside the buttons. A challenge's goal never does."""
+    if font == HINT_FONT and context.width >= MIN_WIDTH_FOR_HINT_BESIDE_BUTTONS:
         return ()
-    hint, _, font = _hint_with_colour_and_font(context, current_step)
     return wrap_text(hint, font, context.width - 24, context.measure)
 
 

@@ -84,7 +84,8 @@ def _draw_heading(context: RenderContext, lesson: LessonText) -> tuple[Text, Tex
     title, progress, width = lesson.title, lesson.progress, context.width - 2 * PADDING - HEADING_GAP
     is_finished = lesson.step_index == lesson.step_count
     if not is_finished and context.measure(title, "strong") + context.measure(progress, "label") > width:
-        progress = f"{lesson.step_index + 1}/{lesson.step_count}"
+        at, count = lesson.question or (lesson.step_index + 1, lesson.step_count)
+        progress = f"{at}/{count}"
     title_width, y = width - context.measure(progress, "label"), _heading_y(context)
     return (
         Text("lesson title", PADDING, y, title, context.theme.muted, "strong", max_width=title_width),
