@@ -79,4 +79,4 @@ def test_introduction_of_the_quiz_says_which_questions_have_no_empty_entries():
 def test_goal_of_a_challenge_is_in_large_type(show, surface):
     with show(WindowRequest("scenario", file=f"classic/{CHALLENGE_LESSON_FILE_STEM}.txt")):
         texts = [each for each in surface.panels["time"].display_list.shapes if isinstance(each, Text)]
-        assert [each.font for each in texts if "12 of 12 moves left" in each.text] == ["larger strong"]
+        assert [each.font for each in texts if "12 of 12 moves left" in each.text] == ["large strong"]

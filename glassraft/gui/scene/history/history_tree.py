@@ -46,8 +46,8 @@ SEGMENTS_PER_BRANCH_CURVE: Final = 12
 STEP_CLICK_RADIUS_PX: Final = 9.0
 
 MIN_WIDTH_FOR_HINT_BESIDE_BUTTONS: Final = 820.0
-HINT_FONT, GOAL_FONT = "label", "larger strong"
-LINE_HEIGHTS_BY_FONT: Final = {HINT_FONT: 17.0, GOAL_FONT: 26.0}
+HINT_FONT, GOAL_FONT = "label", "large strong"
+LINE_HEIGHTS_BY_FONT: Final = {HINT_FONT: 17.0, GOAL_FONT: 22.0}
 
 
 class HistoryStepLabel(NamedTuple):
