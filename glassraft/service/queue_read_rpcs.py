@@ -114,20 +114,7 @@ class QueueReadRpcHandlers:
     def get_job(self, job: str, stale: bool = False) -> dict[str, Any]:
         """Return a job as `{"job": JSON object}`, or the fault `not_found`.
 
-        It has these fields:
-
-        - Always: `id`, `state` (docs/reference/options.md#states), `queue`, `task`, `args`, `kwargs`, `priority`,
-          `submitted_ms`, `at_ms`, `max_attempts`, `attempt`, `failures`, `history`
-        - If running: `token`, `worker`, `lease_until_ms`
-        - If succeeded: `result`
-        - If applicable: `after` (IDs), `waits_for` (how many remain), `deadline_ms`, `fraction`, `note`, `error`,
-          `finished_ms`, `prune_ms` (earliest removal), `deleted_dependencies` (their outcomes by ID),
-          `cancel_requested_ms`
-        - If the submitter gave no `max_attempts`: `max_attempts_from`, which is `"default"` until a worker sends the
-          number that the task declares, and then `"task"`
-
-        `history` holds the last 50 events. Each is `{"n", "ms", "event", "from", "to"}`, with `attempt`, `token`,
-        `worker`, `error` and `traceback` if applicable.
+        The object has the keys of `JobDetails` in docs/reference/api.md#class-jobdetails.
         """
         not_found_message = f"there is no job {ids.format_job_id(ids.parse_job_id(job))}"
         return self._read_one_record("job", lambda reader: reader.get_job(job), stale, not_found_message)
@@ -148,11 +135,8 @@ class QueueReadRpcHandlers:
         - `whole`: if true, return each job as `Get` does, up to 1 MiB per page
         - `count`: if true, return no jobs, but the struct `counts` with the page's matches by state
 
-        Without `whole`, each job has `id`, `state`, `queue`, `task`, `arguments` (the start of their JSON), `priority`,
-        `submitted_ms`, `at_ms`, `attempt`, `failures` and `max_attempts`. If applicable, it also has `attempts_allowed`
-        (set by a manual retry), `max_attempts_from`, `worker`, `fraction`, `note`, `error`, `finished_ms`, `tags`,
-        `batch` and `partition`. A claimed job has `taken_ms`, and `prefetched` while it is in a worker's buffer. A
-        short page with a `next` also has `done`, the estimated progress of the search in thousandths.
+        Without `whole`, each job has the keys of `JobSummary` in docs/reference/api.md#class-jobsummary. A short
+        page with a `next` also has `done`, the estimated progress of the search in thousandths.
         """
         criteria = self._names.resolve_filter(parse_json_param(filter, "filter"))
         if not isinstance(criteria, dict) or not set(criteria) <= set(JOB_LIST_FILTER_KEYS):
@@ -168,18 +152,10 @@ class QueueReadRpcHandlers:
 
     @rpc_name("Stats")
     def stats(self, stale: bool = False) -> dict[str, Any]:
-        """Return job counts, rates and health warnings as `{"stats": JSON object}`, with these fields:
+        """Return job counts, rates and health warnings as `{"stats": JSON object}`.
 
-        - `queues`: per queue, job counts by state and the totals `submitted`, `completed` and `failed`; zeros are
-          omitted
-        - `rates`: per active queue, those totals in jobs per second over the last minute
-        - `states`: job counts by state over all queues; here and per queue, jobs in workers' buffers count as ready
-        - `oldest_ready_ms`: per queue, the longest time that a job has been ready
-        - `settings`: the settings of the queues that have any, as in `SetQueue`
-        - `troubles`: health warnings, as in `GetCluster`
-        - `obstacles`: per queue, what keeps its jobs from starting, in a few words
-        - `last_dead`: the IDs of the three jobs that died last
-        - `now_ms`, `applied_index`: cluster time; the last applied index
+        The object has the keys of `Stats` in docs/reference/api.md#class-stats. Jobs in workers' buffers count as
+        ready, and `now_ms` is cluster time.
         """
         self._await_read_index_unless_stale_ok(stale)
         with self._backend.queue.open_reader() as reader:
@@ -193,7 +169,7 @@ class QueueReadRpcHandlers:
     def task_stats(self, task: str = "", stale: bool = False) -> dict[str, Any]:
         """Return the job counts and failures of up to 1,000 tasks, or of one `task` with its timings and errors.
 
-        Returns `{"stats": JSON object}` with the fields of `TaskStats` in docs/reference/api.md.
+        Returns `{"stats": JSON object}` with the keys of `TaskStats` in docs/reference/api.md#class-taskstats.
         """
         self._await_read_index_unless_stale_ok(stale)
         task = self._names.resolve("task", task) or task
@@ -207,13 +183,8 @@ class QueueReadRpcHandlers:
 
         Returns `{"cluster": JSON object}` with `settings`, `machine_version` (the active state machine version),
         `nodes` and `troubles` (health warnings, as sentences). The last two reflect the leader's view within the last
-        second, and a follower reports only its own warnings. `nodes` maps each node's ID to:
-
-        - `machine`: the highest state machine version that it supports; 0 after 5 s without contact
-        - `shortage`: why it has no disk space for more jobs, or empty
-        - `clock_ahead_ms`: its clock minus the median, or null
-        - `repair`: `snapshot` if it needs one to replace its queue; `lost_entries` if its log has gone backwards; or
-          empty
+        second, and a follower reports only its own warnings. `nodes` maps each node's ID to the keys of `NodeHealth` in
+        docs/reference/api.md#class-nodehealth.
         """
         self._await_read_index_unless_stale_ok(stale)
         machine = self._backend.queue.machine
@@ -270,9 +241,8 @@ class QueueReadRpcHandlers:
         """List the schedules.
 
         Returns `{"schedules": JSON list, "next": name or ""}` with up to 1,000 schedules, by name. Pass the previous
-        page's `next` as `after`. Each has `name`, `version`, `every_ms` or `cron` and `zone`, `overlap`, `catch_up`,
-        `due_ms`, `task`, `queue` and, once it has fired, `last_job`. If the leader lacks the time zone, `held` gives
-        the problem and the remedy. `last_job_state` is present until that job is deleted.
+        page's `next` as `after`. Each has the keys of `ScheduleSummary` in
+        docs/reference/api.md#class-schedulesummary.
         """
         self._await_read_index_unless_stale_ok(stale)
         with self._backend.queue.open_reader() as reader:
@@ -285,8 +255,7 @@ class QueueReadRpcHandlers:
     def get_job_batch(self, name: str, stale: bool = False) -> dict[str, Any]:
         """Find a batch by name or ID.
 
-        Returns `{"batch": JSON object}` with `id`, `name`, `opened_ms`, `is_open`, `is_finished`, `jobs` (how many were
-        ever added), `counts` (by state, including removed jobs) and, if applicable, `closed_ms` and `finished_ms`.
+        Returns `{"batch": JSON object}` with the keys of `BatchDetails` in docs/reference/api.md#class-batchdetails.
         Fault: `not_found`.
         """
         name = self._names.resolve("batch", name)
@@ -322,9 +291,8 @@ class QueueReadRpcHandlers:
         `{"bulk": id}` immediately, and then processes the jobs that existed at that time in steps. It fails with `full`
         if the cluster already holds 1,000 operations.
 
-        `GetBulk` returns `{"bulk": JSON object}` with `id`, `op`, `filter`, `is_done`, `done` (progress in
-        thousandths), `looked_at`, `changed`, `refused` (jobs that could not be changed), `began_ms` and `finished_ms`.
-        From state machine version 12, `refusals` has the first ten refused jobs, if any, as `Cancel` reports them.
+        `GetBulk` returns `{"bulk": JSON object}` with the keys of `BulkDetails` in
+        docs/reference/api.md#class-bulkdetails, of which `refusals` needs state machine version 12.
         From a day after the operation ends, it fails with `not_found`.
         """
         not_found_message = f"there is no bulk operation {bulk!r}"
@@ -334,9 +302,8 @@ class QueueReadRpcHandlers:
     def get_schedule(self, name: str, stale: bool = False) -> dict[str, Any]:
         """Return a schedule with its job and recent history.
 
-        Returns `{"schedule": JSON object}` with the fields of `ListSchedules`, the whole `job`, and the `history` of
-        the last 50 runs. Each run is `{"n", "ms", "event"}`, with `due_ms` (absent for a manual run), `job`,
-        `job_state` and `reason` if applicable. The events are `fired`, `skipped` and `refused`.
+        Returns `{"schedule": JSON object}` with the keys of `ScheduleDetails` in
+        docs/reference/api.md#class-scheduledetails.
         Fault: `not_found`.
         """
         name = self._names.resolve("schedule", name)

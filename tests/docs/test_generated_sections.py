@@ -3,7 +3,6 @@
 After changing their source, run `python -m tests tests/docs --update-transcripts` and review the diff.
 """
 
-import inspect
 import re
 from collections.abc import Callable, Sequence
 from dataclasses import asdict
@@ -138,7 +137,7 @@ def errors_tree(error: type[GlassraftError] = GlassraftError, depth: int = 0) ->
     """Return `error` and its public subclasses as a nested Markdown list."""
     for name in glassraft.__all__:
         getattr(glassraft, name)
-    lines = [f"{'  ' * depth}- `{error.__name__}`: {(inspect.getdoc(error) or '').splitlines()[0]}"]
+    lines = [f"{'  ' * depth}- [`{error.__name__}`](api.md#exception-{error.__name__.lower()})"]
     public = [each for each in error.__subclasses__() if each.__name__ in glassraft.__all__]
     for each in sorted(public, key=lambda each: each.__name__):
         lines += errors_tree(each, depth + 1)
