@@ -129,6 +129,8 @@ class ViewState:
     skipped_events_until: float = 0.0
     shows_held_entry: bool = False
     """Whether the picture is paused and the leader holds its entry, so that the user can still act on it."""
+    can_hold_next_job: bool = False
+    """Whether the picture is paused, and a job that the user submits now would be held at one copy."""
     is_looking_back_from_hold: bool = False
     """Whether the leader holds its entry while an earlier time is shown, so that the user can return to it."""
     moved_on: ClusterMovedOn | None = None

@@ -56,7 +56,7 @@ from glassraft.replica.low_disk_handling import submit_rejection_reason
 from glassraft.replica.peer_status import PeerStatus
 from glassraft.replica.proposals import propose, propose_slept_time
 from glassraft.replica.replica import COMMIT_OR_READ_TIMEOUT_S, Replica
-from glassraft.replica.slow_replication import HOLD_LAPSES_AFTER_S, on_slow_submission_appended
+from glassraft.replica.slow_replication import on_slow_submission_appended
 from glassraft.replica.state_divergence_check import DIVERGENCE_ADVICE_MESSAGE, StateMachineDiverged
 from glassraft.util import host_port
 
@@ -117,6 +117,8 @@ def _propose_slow_submission(replica: Replica, item: CommandRequest, now: float)
     """Propose a submission without announcing it to waiting workers, whose leases would run during the delay."""
     if propose(replica, item, now):
         on_slow_submission_appended(replica, item, now)
+        if item.starts_held:
+            _handle_hold_request(replica, HoldRequest(item.slow_in_term, replica.server.log.last_index, True), now)
 
 
 def _disk_full_rejection_reason(replica: Replica, item: CommandRequest, now: float) -> str:
@@ -287,8 +289,8 @@ def _handle_hold_request(replica: Replica, item: HoldRequest, now: float) -> Non
     if fault is None or (fault.term, fault.index) != (item.term, item.index):
         return
     if item.is_held:
-        fault.hold(now)
-        _restart_proposal_timeouts(replica, now + HOLD_LAPSES_AFTER_S)
+        fault.hold(now, item.follower)
+        _restart_proposal_timeouts(replica, fault.hold_lapses_at)
     elif fault.is_held:
         fault.release_hold(now)
         _restart_proposal_timeouts(replica, now)

@@ -165,6 +165,7 @@ class CommandRequest(NamedTuple):
 
     `session` and the sequence `number` identify retries. `low` is the lowest number that still awaits a response.
     A Submit with `slow_in_term` asks the leader of that term to replicate it slowly (slow_replication.py).
+    With `starts_held`, that begins with a hold.
     """
 
     op: str
@@ -174,6 +175,7 @@ class CommandRequest(NamedTuple):
     number: int = 0
     low: int = 0
     slow_in_term: int = 0
+    starts_held: bool = False
 
 
 @dataclass(slots=True)
@@ -242,6 +244,8 @@ class HoldRequest:
     term: int
     index: int
     is_held: bool
+    follower: int = 0
+    """The follower that gets its copy despite the hold, if it is next."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -56,7 +56,7 @@ def propose(replica: Replica, item: CommandRequest, now: float) -> bool:
 
 def encode_command(item: CommandRequest, timestamp_ms: int, machine: StateMachine) -> str:
     """Return the string that represents a command in a log entry."""
-    op, arguments, _, session, number, low, _ = item
+    op, arguments, _, session, number, low, _, _ = item
     if op == "SetSchedule":
         arguments = add_first_due_time(arguments, timestamp_ms)
     return commands.encode_command(

@@ -133,7 +133,9 @@ def _process_raft_output(replica: Replica, ready: Ready, now: float) -> bool:
 def _add_pending_proposal(replica: Replica, appended: ProposalAppended, now: float) -> None:
     pending = replica.pending_proposals.get(appended.index)
     if pending is None:
-        pending = PendingProposal(appended.completion, now + COMMIT_OR_READ_TIMEOUT_S)
+        fault = replica.slow_replication
+        timeout_starts_at = fault.hold_lapses_at if fault is not None and fault.is_held else now
+        pending = PendingProposal(appended.completion, timeout_starts_at + COMMIT_OR_READ_TIMEOUT_S)
     else:
         pending = pending._replace(retries=(*pending.retries, appended.completion))
     replica.pending_proposals[appended.index] = pending

@@ -4,7 +4,8 @@ A person can then kill the leader at any number of copies. The other followers a
 space, so heartbeats and reads continue, and no rule of Raft changes. Later entries wait behind the slow one. The
 fault therefore starts only on a quiet cluster, and ends as soon as an entry is appended that should not wait.
 
-A paused window holds the fault, which stops its schedule. The window must keep renewing the hold.
+A paused window holds the fault, which stops its schedule. The window must keep renewing the hold, and
+can let one more follower have its copy.
 """
 
 import json
@@ -54,7 +55,8 @@ class SlowReplication:
         self._started_at = now
         """The start of the schedule, which each hold postpones by its duration."""
         self._held_at: float | None = None
-        self._hold_lapses_at = now
+        self.hold_lapses_at = now
+        self._requested_follower = 0
         self._reported_step: tuple[int, bool] | None = None
         self.index = server.log.last_index
         self.held_followers = set(server.voters) - {server.id}
@@ -74,11 +76,12 @@ class SlowReplication:
     def blocks_commits(self) -> bool:
         return self.is_held and not self._is_committed
 
-    def hold(self, now: float) -> None:
-        """Stop the schedule, or keep it stopped."""
+    def hold(self, now: float, follower: int) -> None:
+        """Stop the schedule, or keep it stopped. If `follower` is next, it gets its copy nevertheless."""
+        self._requested_follower = follower or self._requested_follower
         if self._held_at is None:
             self._held_at = now
-        self._hold_lapses_at = now + HOLD_LAPSES_AFTER_S
+        self.hold_lapses_at = now + HOLD_LAPSES_AFTER_S
 
     def release_hold(self, now: float) -> None:
         """Continue the schedule from where it was stopped."""
@@ -96,7 +99,7 @@ class SlowReplication:
             self.end("deposed", now)
         elif ending := self._check_new_entries() or self._check_hold(now):
             self.end(ending, now)
-        elif not self._is_committed and self._schedule_time(now) >= self._started_at + OVERDUE_AFTER_S:
+        elif not self._is_committed and not self.is_held and now >= self._started_at + OVERDUE_AFTER_S:
             self.end("overdue", now)
         else:
             self._release_due_followers(now)
@@ -121,7 +124,7 @@ class SlowReplication:
         replica = self._replica
         if self._held_at is None:
             return None
-        if now >= self._hold_lapses_at:
+        if now >= self.hold_lapses_at:
             return "hold_lapsed"
         if now >= self._held_at + MAX_HOLD_S:
             return "hold_limit"
@@ -149,7 +152,8 @@ class SlowReplication:
     def _release_due_followers(self, now: float) -> None:
         """Release followers in order of ID. If one that was released becomes unavailable, the next takes its place.
 
-        A hold releases none, because the unavailable follower's copy still counts towards a majority.
+        A hold releases only the follower that the window requests, because an unavailable follower's copy still counts
+        towards a majority. The schedule then stands at that copy, and `MAX_HOLD_S` counts anew.
         """
         extra_silence_s = EXTRA_SILENCE_DURING_HOLD_S if self.is_held else 0.0
         available = _find_available_followers(self._replica, now, extra_silence_s)
@@ -158,7 +162,10 @@ class SlowReplication:
         for follower in waiting:
             copies += 1
             due_at = self._started_at + self._delay_of_copy_s(copies)
-            if self.is_held or now < due_at:
+            if self.is_held and follower == self._requested_follower:
+                self._started_at = now - self._delay_of_copy_s(copies)
+                self._held_at = now
+            elif self.is_held or now < due_at:
                 return self._wait_for_turn(follower, due_at, now)
             self.held_followers.remove(follower)
         self.end("finished" if waiting else "unreachable", now)
@@ -172,7 +179,7 @@ class SlowReplication:
     def _wait_for_turn(self, follower: int, due_at: float, now: float) -> None:
         update_paused_followers(self._replica, now)
         if self.is_held:
-            self.next_deadline = self._hold_lapses_at
+            self.next_deadline = self.hold_lapses_at
         elif self._is_committed:
             self.next_deadline = due_at
         else:

@@ -166,25 +166,27 @@ class AdminRpcHandlers:
         return {"cut": encode_json_without_validation(cut_off), "ways": encode_json_without_validation(fault_rows)}
 
     def submit_slowly(
-        self, session: str, number: int, low: int, job: str, term: int
+        self, session: str, number: int, low: int, job: str, term: int, held: bool = False
     ) -> DeferredResponse[dict[str, Any]]:
         """Submit a job like `Submit`, but send its entry to one follower at a time, as the window's button does.
 
         It needs `allow_faults`, and both permissions `client` and `faults`. A majority has the entry after 4.2 s, and
         another follower every 2 s after that. Only the leader of `term` delays it, so a retry is not delayed again.
         Nothing is delayed within a second of another submission, or while jobs of another task are running.
+        With `held`, the entry is held from the start, as by `HoldSubmission`.
 
         Further `SubmitSlowly` calls, completions and renewals wait behind the entry. The delay ends at once at another
         client's command, a leadership transfer, or a renewal while any lease has less than 10 s left.
         """
         self._require_faults_allowed()
-        return QueueWriteRpcHandlers(self._backend).propose_slow_submission(session, number, low, job, term)
+        return QueueWriteRpcHandlers(self._backend).propose_slow_submission(session, number, low, job, term, held)
 
-    def hold_slow_submission(self, term: int, index: int, held: bool) -> dict[str, Any]:
+    def hold_slow_submission(self, term: int, index: int, held: bool, follower: int = 0) -> dict[str, Any]:
         """Hold the entry that `SubmitSlowly` delays at its number of copies, or release it, as the window's Pause does.
 
         It needs `allow_faults`. Returns `{}`, and has no effect unless the entry at `index` is being delayed. The delay
-        ends if the hold is not repeated within 8 s, and after 3 minutes.
+        ends if the hold is not repeated within 8 s, and after 3 minutes at one number of copies. If `follower` is
+        the next to get the entry, it gets it at once, and the hold continues.
 
         While an uncommitted entry is held, its client keeps waiting. Renewals and completions fail with `busy` and the
         detail `is_held`, upon which Glassraft's client restarts its timeout and retries. The delay then also ends when
@@ -193,7 +195,7 @@ class AdminRpcHandlers:
         self._require_faults_allowed()
         if self._backend.term_if_leader() != term:
             raise self._backend.make_rpc_error_for_unserved_request(RequestNotServed("not_leader"))
-        self._backend.enqueue_loop_input(HoldRequest(term, index, held))
+        self._backend.enqueue_loop_input(HoldRequest(term, index, held, follower))
         return {}
 
     def _require_faults_allowed(self) -> None:

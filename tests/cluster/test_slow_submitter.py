@@ -42,6 +42,18 @@ def test_kill_at_one_copy_loses_the_entry_and_the_retry_creates_one_job(make_clu
     assert {event["node"] for event in find_events(cluster, "slow_replication")} == {leader}
 
 
+def test_held_submission_commits_with_the_requested_copy(make_cluster: MakeCluster) -> None:
+    cluster = make_cluster(3, allow_faults=True, election_timeout_ms=(2_000, 3_000))
+    cluster.leader()
+    cluster.wait_until_caught_up()
+    with ThreadPoolExecutor() as pool, closing(SlowSubmitter([*cluster.config.addresses().values()])) as submitter:
+        response = pool.submit(submitter.submit, {"task": "nap"}, is_held=True)
+        [step] = eventually(lambda: [each for each in find_events(cluster, "slow_replication") if each.get("held")])
+        submitter.send_next_copy(step["term"], step["index"], step["next"])
+        assert [response.result()] == list_job_ids(cluster)
+    eventually(lambda: len([each for each in find_events(cluster, "slow_replication") if each.get("held")]) == 2)
+
+
 def test_submission_is_ordinary_if_the_node_does_not_allow_faults(make_cluster: MakeCluster) -> None:
     cluster = make_cluster(1)
     cluster.leader()

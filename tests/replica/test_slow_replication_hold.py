@@ -24,6 +24,10 @@ class HoldingLeader(Leader):
             self.run_once(HoldRequest(self.server.current_term, self.index, True))
             self.run_for(1)
 
+    def send_copy(self, follower):
+        self.run_once(HoldRequest(self.server.current_term, self.index, True, follower))
+        self.deliver_replies()
+
     def release(self):
         self.run_once(HoldRequest(self.server.current_term, self.index, False))
 
@@ -45,6 +49,38 @@ def test_hold_keeps_the_copies_and_the_client_and_release_continues(size, after_
     assert len(leader.holders(leader.index)) == copies + 1
     leader.run_for(7)
     assert read_jobs(response)
+    assert leader.endings() == ["finished"]
+
+
+def test_submission_that_starts_held_waits_for_a_slow_window_but_not_for_a_dead_one():
+    leader = HoldingLeader(7)
+    response = leader.click(starts_held=True)
+    leader.run_for(HOLD_LAPSES_AFTER_S - 0.01)
+    assert (leader.holders(leader.index), response.result) == ({1}, None)
+    leader.run_for(0.02)
+    assert read_jobs(response)
+
+
+def test_repeated_request_for_a_copy_sends_one_and_release_continues_from_it():
+    leader = HoldingLeader(5)
+    leader.click(starts_held=True)
+    leader.send_copy(2)
+    leader.send_copy(2)
+    leader.hold_for(6)
+    leader.release()
+    leader.run_for(2.09)
+    assert leader.holders(leader.index) == {1, 2}
+    leader.run_for(0.02)
+    assert leader.holders(leader.index) == {1, 2, 3}
+
+
+def test_limit_of_a_hold_applies_to_each_copy(monkeypatch):
+    monkeypatch.setattr("glassraft.replica.slow_replication.MAX_HOLD_S", 3.5)
+    leader = HoldingLeader(3)
+    leader.click(starts_held=True)
+    for follower in (2, 3):
+        leader.hold_for(3)
+        leader.send_copy(follower)
     assert leader.endings() == ["finished"]
 
 

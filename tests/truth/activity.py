@@ -74,14 +74,14 @@ class BusyWorld(RandomWorld):
             return self.submit_jobs(1)
         self.submit_slowly()
 
-    def submit_slowly(self, job: dict[str, Any] | None = None) -> None:
+    def submit_slowly(self, job: dict[str, Any] | None = None, *, is_held: bool = False) -> None:
         leader = self.newest_leader
         term = 0 if leader is None else leader.server.current_term
         arguments = commands.check_submit_jobs_command([job or self._make_job()])
         _, make_command = Session(self._job_random).make_numbered_request_factory("Submit", arguments)
 
         def make_request(node: Node, completion: RequestResultCallback) -> CommandRequest:
-            return make_command(node, completion)._replace(slow_in_term=term)
+            return make_command(node, completion)._replace(slow_in_term=term, starts_held=is_held)
 
         ClientCall(self, self._known_nodes, make_request, self._on_submitted, wait_s=BUTTON_WAIT_S)
 

@@ -151,6 +151,11 @@ def _can_kill_while_held(truth: Truth) -> bool:
     return _is_paused(truth) and _does_click_kill(truth) and bool(present.leader.paused_followers)
 
 
+def _can_hold_next_job(truth: Truth) -> bool:
+    present = truth.history.at(truth.context.latest_cluster_model.now)
+    return _is_paused(truth) and _can_hold_entry(truth) and len(present.nodes) >= 3 and present.has_quorum
+
+
 def _replays_running_cluster(truth: Truth) -> bool:
     return truth.context.features.is_live and not truth.context.shows_latest_state
 
@@ -163,7 +168,8 @@ CONDITIONS_BY_PATTERN: dict[str, Callable[..., bool]] = {
     r"Click a message to deliver or drop it": _can_deliver,
     r"Click the ring of a node to fire its timer": _can_fire_timer,
     r"Paused. Click “Resume” to continue": _is_paused,
-    r"The entry is held. Click a node to kill it now, or “Resume”": _can_kill_while_held,
+    r"The entry is held. Click “Next copy”, a node to kill it, or “Resume”": _can_kill_while_held,
+    r"Paused. Click “Submit a job” to hold it at one copy, or “Resume”": _can_hold_next_job,
     r"This is a replay. Press N to return to the present": _replays_running_cluster,
     r"Click the timeline to go to another moment": _has_timeline,
     r"Watch the election": _is_election_due,
@@ -175,7 +181,7 @@ CONDITIONS_BY_PATTERN: dict[str, Callable[..., bool]] = {
     r"Watch which nodes still reach a majority": lambda truth: bool(truth.cut_links),
     r"Submit another job, and kill the leader at one copy": _can_kill_next_submission,
     r"Click n(\d+) now, to kill it before the commit": _can_kill_before_commit,
-    r"Submit a job, click “Pause” at one copy, and kill the leader": lambda truth: (
+    r"Click “Pause”, submit a job, and kill the leader at one copy": lambda truth: (
         _can_hold_entry(truth) and _can_kill_next_submission(truth)
     ),
     r"Click “Pause”, and then n(\d+) to kill it before the commit": lambda truth, id: (

@@ -149,6 +149,13 @@ class SimulatedCluster(ReadOnlyClusterControls):
     def submit_sample_jobs(self) -> None:
         self._world.submit_one_job()
 
+    def submit_held_job(self) -> None:
+        self._world.submit_slowly({"task": "resize"}, is_held=True)
+
+    def send_next_copy(self, term: int, index: int, follower: int) -> None:
+        if (leader := self._world.newest_leader) is not None:
+            leader.deliver_input(HoldRequest(term, index, True, follower))
+
     def hold_submission(self, term: int, index: int, *, is_held: bool) -> None:
         if (leader := self._world.newest_leader) is not None:
             self._recorder.history.held_since.setdefault(index, wall_clock())

@@ -83,7 +83,7 @@ KEY_BINDINGS: Final = (
     KeyBinding("X", "remove the selected node from the cluster", node_actions=(REMOVE_NODE_ACTION,), present_only=True),
     KeyBinding("O", "open the selected node's log", node_actions=(OPEN_NODE_EVENT_LOG_ACTION,)),
     KeyBinding("H", "heal all links", {"h": lambda window: window.runner.heal_all_links()}, present_only=True),
-    KeyBinding("S", "submit a job", {"s": lambda window: window.runner.submit_sample_jobs()}, present_only=True),
+    KeyBinding("S", "submit a job", {"s": lambda window: window.submit_job()}),
     KeyBinding("J", "submit many jobs", {"j": lambda window: window.runner.submit_many_jobs()}, present_only=True),
     KeyBinding("A", "add a node", {"a": lambda window: window.runner.add_node()}, present_only=True),
     KeyBinding(
@@ -118,7 +118,7 @@ KEY_BINDINGS: Final = (
         {" ": lambda window: window.change_playback_position(window.playback.toggle_pause)},
     ),
     KeyBinding(",", "previous event", {",": _make_playback_step_handler(-1)}),
-    KeyBinding(".", "next event", {".": _make_playback_step_handler(1)}),
+    KeyBinding(".", "next event, or next copy if held", {".": lambda window: window.step_forward()}),
     KeyBinding("[", "previous major event", {"[": _make_playback_step_handler(-1, major_only=True)}),
     KeyBinding("]", "next major event", {"]": _make_playback_step_handler(1, major_only=True)}),
     KeyBinding(

@@ -28,6 +28,8 @@ SINGLE_JOB_SLEEP_S = 25
 SINGLE_JOB_LEASE_MS = round((MAX_HOLD_S + 30) * 1000)
 """The lease of that job, which outlasts a hold of the next submission. No renewal is committed during a hold."""
 
+SINGLE_JOB = {"task": "nap", "args": [SINGLE_JOB_SLEEP_S], "lease_ms": SINGLE_JOB_LEASE_MS}
+
 NEW_NODE_START_TIMEOUT_S = 120.0
 """Seconds to wait for a new node to serve. A node that finds no leader exits much earlier."""
 
@@ -103,9 +105,15 @@ class AttachedClusterControls:
 
     def submit_sample_jobs(self) -> None:
         if self._config.allow_faults:
-            self._submitter.submit({"task": "nap", "args": [SINGLE_JOB_SLEEP_S], "lease_ms": SINGLE_JOB_LEASE_MS})
+            self._submitter.submit(SINGLE_JOB)
         else:
             self._queue.submit("nap", SINGLE_JOB_SLEEP_S)
+
+    def submit_held_job(self) -> None:
+        self._submitter.submit(SINGLE_JOB, is_held=True)
+
+    def send_next_copy(self, term: int, index: int, follower: int) -> None:
+        self._submitter.send_next_copy(term, index, follower)
 
     def hold_submission(self, term: int, index: int, *, is_held: bool) -> None:
         self._submitter.hold(term, index, is_held=is_held)

@@ -97,6 +97,11 @@ class Playback:
         return self.model is self.present or self._is_trailing
 
     @property
+    def is_pause_of_present(self) -> bool:
+        """Whether the user paused a running cluster, and has not rewound since."""
+        return self._is_pause_of_present
+
+    @property
     def is_in_slow_motion(self) -> bool:
         """Whether an episode is being played in slow motion."""
         return self._replay is not None and self._replay.is_slowed and (self._is_trailing or self.is_playing)

@@ -114,6 +114,7 @@ def _available_buttons(context: RenderContext) -> Sequence[tuple[str, str]]:
     can_act = has_details or runner is None or runner.is_learner_experimenting
     can_pause = features.is_live and not is_playground and not has_details and runner is None
     offered = (
+        (".", "Next copy", context.view.shows_held_entry),
         ("s", "Submit a job", features.can_submit and can_act),
         (" ", "Pause" if playback_controls.is_playing(context) else "Resume", can_pause),
         ("m", "Lessons", features.has_lessons),

@@ -436,6 +436,20 @@ class MainWindow(ClusterWindowBase):
         self.view.event_list_scroll = self.view.logs_scroll = 0
         self.panels.request_redraw()
 
+    def step_forward(self) -> None:
+        """Send a held entry to one more follower, or else move to the next event."""
+        if self._hold.is_shown:
+            self._hold.send_next_copy()
+        else:
+            self.change_playback_position(partial(self.playback.step_to_next_or_previous_event, 1))
+
+    def submit_job(self) -> None:
+        """Submit a job. During a pause of the present, it is held at one copy."""
+        if self._hold.holds_next_job:
+            self._hold.submit_job(self.runner)
+        elif self._check_not_viewing_past():
+            self.runner.submit_sample_jobs()
+
     def _on_timeline_drag(self, event: PointerEvent) -> None:
         """Seek, in the next frame, to the time under the pointer on the timeline."""
         self._seek_time = timeline.time_at_x(self._make_render_context(self.panels.boxes["time"]), event.x)

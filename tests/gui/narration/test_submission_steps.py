@@ -221,7 +221,7 @@ def test_hints_invite_a_pause_only_on_a_real_cluster():
     assert (choose_action(idle), choose_action(context)) == (Action.SUBMIT_AND_KILL, Action.KILL_LEADER_NOW)
     idle.model.leader.is_simulated = False
     context.model.leader.is_simulated = False
-    assert (choose_action(idle), choose_action(context)) == (Action.SUBMIT_AND_PAUSE, Action.PAUSE_NOW)
+    assert (choose_action(idle), choose_action(context)) == (Action.PAUSE_AND_SUBMIT, Action.PAUSE_NOW)
 
 
 @pytest.mark.parametrize(

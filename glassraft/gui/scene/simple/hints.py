@@ -34,7 +34,8 @@ class Action(Enum):
     FIRE_TIMER = "{click} the ring of a node to fire its timer."
     RESUME_PLAYBACK = "Paused. {click} “Resume” to continue."
     END_REPLAY = "This is a replay. Press N to return to the present."
-    KILL_OR_RESUME = "The entry is held. {click} a node to kill it now, or “Resume”."
+    KILL_OR_RESUME = "The entry is held. {click} “Next copy”, a node to kill it, or “Resume”."
+    SUBMIT_OR_RESUME = "Paused. {click} “Submit a job” to hold it at one copy, or “Resume”."
     SEEK = "{click} the timeline to go to another moment."
     WATCH_ELECTION = "Watch the election."
     WATCH_STEP_DOWN = "Watch the old leader step down."
@@ -50,7 +51,7 @@ class Action(Enum):
     KILL_LEADER_DURING_JOB = "{click} the leader to kill it before job {job} finishes."
     SUBMIT_AND_KILL = "Submit another job, and kill the leader at one copy."
     KILL_LEADER_NOW = "{click} {node} now, to kill it before the commit."
-    SUBMIT_AND_PAUSE = "Submit a job, click “Pause” at one copy, and kill the leader."
+    PAUSE_AND_SUBMIT = "{click} “Pause”, submit a job, and kill the leader at one copy."
     PAUSE_NOW = "{click} “Pause”, and then {node} to kill it before the commit."
     PARTITION = "{right_click} {node} and isolate it, to partition the network."
     READ_LOG = "{right_click} a node and open its log, to read what it did."
@@ -88,7 +89,7 @@ def choose_hint(context: RenderContext, summary: Summary, submission: Submission
     if context.view.shows_held_entry and context.does_click_kill_node:
         return Hint(Action.KILL_OR_RESUME)
     if context.features.is_live and not playback_controls.is_playing(context):
-        return Hint(Action.RESUME_PLAYBACK)
+        return Hint(Action.SUBMIT_OR_RESUME if context.view.can_hold_next_job else Action.RESUME_PLAYBACK)
     if context.features.is_live and not context.shows_latest_state:
         return Hint(Action.END_REPLAY)
     if not context.shows_latest_state or not (context.features.is_live or context.playground_step):
@@ -227,7 +228,7 @@ def _choose_experiment(context: RenderContext, leader: ReplayedNode) -> Hint | N
         return None  # They are starting. Another fault has to wait for them.
     can_kill = context.features.can_control_nodes
     if can_kill and _is_early_kill_next(context):
-        return Hint(Action.SUBMIT_AND_KILL if leader.is_simulated else Action.SUBMIT_AND_PAUSE)
+        return Hint(Action.SUBMIT_AND_KILL if leader.is_simulated else Action.PAUSE_AND_SUBMIT)
     end_leader = Hint(Action.KILL_LEADER) if can_kill else Hint(Action.STOP_BY_HAND, leader.id)
     can_replace_leader = _can_replace_leader(model)
     if can_replace_leader and len(model.leader_changes.leaders_by_term) < 2:
