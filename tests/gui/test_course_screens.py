@@ -73,7 +73,7 @@ def test_saved_points_are_shown_as_right_answers(show, surface, progress):
 def test_introduction_of_the_quiz_says_which_questions_have_no_empty_entries():
     parts = read_quiz(ROOT / "lessons")
     are_off = ["empty_entries=off" in part.setup_lines[0] for part in parts for step in part.steps if step.choices]
-    assert f"The first {are_off.index(False)} questions have no no-op entries." in parts[0].steps[0].text
+    assert f"The first {are_off.index(False)} questions omit no-op entries." in parts[0].steps[0].text
 
 
 def test_goal_of_a_challenge_is_in_large_type(show, surface):
