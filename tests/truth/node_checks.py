@@ -1,7 +1,7 @@
 """Checks of the records about a node's process, its elections, its log and its peers."""
 
 from dataclasses import replace
-from itertools import pairwise
+from itertools import combinations, pairwise
 
 from glassraft.events.network_fault_types import MAX_HOLD_S
 from glassraft.narration import election_records, node_records, replication_records
@@ -59,7 +59,9 @@ def _check_start(record: node_records.NodeStarted, truth: Truth) -> None:
 
 @checks(node_records.Verbatim)
 def _check_comment(record: node_records.Verbatim, truth: Truth) -> None:
-    assert f"# {record.text}" in truth.history.script
+    comments = [line.removeprefix("# ") for line in truth.history.script if line.startswith("# ")]
+    runs = combinations(range(len(comments) + 1), 2)  # Consecutive comments are shown as one paragraph.
+    assert any(record.text == " ".join(comments[start:end]) for start, end in runs)
 
 
 @checks(node_records.InvariantViolated)

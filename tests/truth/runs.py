@@ -10,6 +10,7 @@ import pytest
 from glassraft.gui.event_sources.base import RecordedEventSource
 from glassraft.gui.model.cluster_model import ClusterModel
 from glassraft.gui.scene import RenderContext
+from glassraft.gui.windows.playground import PlaygroundWindow
 from glassraft.narration.log_filter import LogFilter
 from glassraft.narration.log_narrator import LogNarrator
 from tests.truth.recording import Recorder
@@ -32,6 +33,8 @@ def check_seed(seed: int, setting: Setting | None = None) -> None:
         viewing = Viewing(Random(seed), recorder, Path(directory), patch)
         window = viewing.open_window(history.setting, stack)
         for context in viewing.watch(window):
+            if isinstance(window, PlaygroundWindow):  # The user's actions write the script.
+                history.script = window.playground.script_lines()
             check_frame(context, history)
         check_logs(recorder, window.model)
 
