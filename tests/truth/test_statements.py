@@ -17,7 +17,7 @@ from glassraft.narration.statement import Statement
 from tests.support.sampling import mostly_thorough
 from tests.truth import wording
 from tests.truth.registry import CHECKS, check_counts, checked_statements
-from tests.truth.runs import SETTINGS, check_seed, choose_setting
+from tests.truth.runs import check_seed, choose_setting
 from tests.truth.scenarios import SCENARIOS, SCRIPTS, SCRIPTS_WITHOUT_FRAME_CHECKS
 
 SEEDS = int(os.environ.get("GLASSRAFT_SEEDS", "12"))
@@ -111,4 +111,4 @@ def test_playground_that_stops_before_the_commit_is_caught(monkeypatch: pytest.M
 
     monkeypatch.setattr(PlaygroundDisplayState, "_find_next_stop", stop_before_commit)
     with pytest.raises(AssertionError, match=r"a majority without a commit|is false"):
-        check_seed(SETTINGS.index("playground"))
+        check_seed(6, "playground")
