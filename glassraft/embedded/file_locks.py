@@ -48,7 +48,7 @@ class QueueLock:
         self._opened = ExitStack()
         with self._opened, translate_storage_errors(lock):
             try:
-                # This lock is portable, and earlier releases know no other. Whoever can read a lock file can hold it.
+                # This lock is portable, and earlier releases know no other. Any user who can read it can hold it.
                 create_if_missing(lock, like=file)
                 connection = self._opened.enter_context(closing(open_sqlite_connection(lock)))
                 connection.execute("PRAGMA locking_mode = EXCLUSIVE")

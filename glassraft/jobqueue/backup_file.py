@@ -118,7 +118,7 @@ def write(path: Path, content: Iterable[bytes], sha256: str, made_ms: int, relea
 
     A related cluster's backup at `path` is replaced, and a symbolic link is followed. Raise `BadBackup` if `path` is
     another kind of file, if the content does not match `sha256` or is damaged, or if writing fails. An existing
-    backup is then left unchanged. If it is an unrelated cluster's, write beside it and raise `BackupWrittenBeside`.
+    backup is then left unchanged. If it is an unrelated cluster's, write next to it and raise `BackupWrittenBeside`.
     """
     if path.exists():
         read(path)

@@ -98,9 +98,9 @@ _SCALAR_TYPES = frozenset((str, int, float, bool, type(None)))
 
 
 def _check_dictionaries(value: Any) -> None:
-    """Reject nested dictionaries that `json` changes silently. For example, it encodes the keys 1 and "1" alike."""
+    """Reject nested dictionaries that `json` changes silently. For example, the keys 1 and "1" become the same."""
     if isinstance(value, dict):
-        if type(value) is not dict and issubclass(type(value), dict):  # A proxy for a dictionary is no subclass.
+        if type(value) is not dict and issubclass(type(value), dict):  # A dictionary's proxy is not a subclass.
             _check_dict_subclass(value)
         for key, inner in value.items():
             if not isinstance(key, str):

@@ -153,7 +153,7 @@ class SlowReplication:
         """Release followers in order of ID. If one that was released becomes unavailable, the next takes its place.
 
         A hold releases only the follower that the window requests, because an unavailable follower's copy still counts
-        towards a majority. The schedule then stands at that copy, and `MAX_HOLD_S` counts anew.
+        towards a majority. The schedule then stops at that copy, and `MAX_HOLD_S` starts again.
         """
         extra_silence_s = EXTRA_SILENCE_DURING_HOLD_S if self.is_held else 0.0
         available = _find_available_followers(self._replica, now, extra_silence_s)

@@ -9,7 +9,7 @@ _VALIDATORS_OF_RAW_INPUT: Final = ("function-before", "function-plain", "functio
 
 
 class AnnotationSchema:
-    """What an annotation declares anywhere within it, including the fields of its models."""
+    """The declarations anywhere within an annotation, including the fields of its models."""
 
     def __init__(self, core_schema: Mapping[str, Any]) -> None:
         nodes = list(_iter_nodes(core_schema))

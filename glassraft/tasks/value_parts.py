@@ -37,7 +37,7 @@ Pairs = Iterable[tuple[Any, Any, Any]]
 """The name of each part, the part before a conversion, and the part after it."""
 
 Visitor = Callable[[Any, Any, bool], None]
-"""A function of both forms of a part, and of whether the walk goes on into their own parts."""
+"""A function of both forms of a part, and of whether the walk continues into their own parts."""
 
 
 class ValueChanged(Exception):

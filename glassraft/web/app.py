@@ -54,7 +54,7 @@ def create_app(
         allowed_hosts: Names that the Host header may have in addition to localhost and IP addresses.
             `.example.org` includes subdomains, and `*` allows every name.
         public_url: The URL at which a reverse proxy publishes the dashboard, such as `https://example.org/jobs`.
-        trust_loopback: If there is no login, admit every user of this host. That can include all visitors of a reverse
+        trust_loopback: Without a login, admit every user of this host. That can include all visitors of a reverse
             proxy on this host.
 
     Raises:

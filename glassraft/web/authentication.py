@@ -4,7 +4,7 @@
 2. The dashboard's own `login`, if there is one.
 3. The link that `glassraft web` printed, if the visitor has used it.
 4. The cluster's accounts, if the nodes require a secret. The visitor's secret is then used for every call.
-5. Otherwise nobody is admitted, unless `trust_loopback` waives the login for this host.
+5. Otherwise no visitor is admitted, unless `trust_loopback` waives the login for this host.
 """
 
 import hashlib

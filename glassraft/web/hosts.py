@@ -60,7 +60,7 @@ class HostPolicy:
         """Raise `Forbidden` unless `trust_loopback` is set and the request seems to come from this host."""
         if not self._trust_loopback:
             raise Forbidden(
-                "this dashboard has no login, so it admits nobody: pass login or authorize to create_app, or "
+                "this dashboard has no login, so it admits no visitor: pass login or authorize to create_app, or "
                 "trust_loopback=True to admit every user of this host and every visitor of a proxy on it "
                 "(see docs/how-to/dashboard.md)"
             )

@@ -1,4 +1,4 @@
-"""What the course, the quiz and a challenge show, and what a double click does there."""
+"""Tests of what the course, the quiz and a challenge show, and what a double click does there."""
 
 from contextlib import closing
 

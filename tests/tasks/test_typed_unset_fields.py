@@ -68,7 +68,7 @@ class Plan(StrEnum):
 
 
 class Export(BaseModel, use_enum_values=True):
-    """A model with defaults that cannot be read back, beside some that can."""
+    """A model with defaults that cannot be read back, next to some that can."""
 
     plan: Plan = Plan.FREE
     limit: float = math.inf

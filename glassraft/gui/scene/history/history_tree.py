@@ -158,7 +158,7 @@ def _hint_with_colour_and_font(context: RenderContext, current_step: "HistorySte
 
 
 def _wrap_hint_below_buttons(context: RenderContext, hint: str, font: str) -> Sequence[str]:
-    """Return the lines of the hint, or none if it goes beside the buttons. A challenge's goal never does."""
+    """Return the lines of the hint, or none if it goes next to the buttons. A challenge's goal never does."""
     if font == HINT_FONT and context.width >= MIN_WIDTH_FOR_HINT_BESIDE_BUTTONS:
         return ()
     return wrap_text(hint, font, context.width - 24, context.measure)
