@@ -82,7 +82,9 @@ def _get_loaded_fields(value: Any) -> Mapping[str, Any]:
 
 def read_iterators(value: Any) -> Any:
     """Return a validated value with a list in place of each of pydantic's lazy iterators."""
-    return replace_parts(value, lambda part: ReadItems(part) if isinstance(part, Iterator) else part, in_fields=True)
+    return replace_parts(
+        value, lambda part: ReadItems(part) if issubclass(part.__class__, Iterator) else part, in_fields=True
+    )
 
 
 def rewind_iterators(value: Any) -> Any:

@@ -2,18 +2,30 @@
 
 A model is stored with all its fields, so that the receiver gets the sender's values even if its defaults differ, and
 `{"__unset__": [KEY, ...]}` lists those that were not set. pydantic does not validate defaults, so a default such as
-`seats: int = None` cannot be read back. It is stored under `__defaults__`, and the receiver's model must supply it.
+`seats: int = None` cannot be read back. The receiver must then supply it, and `__defaults__` holds its fingerprint.
 """
 
-import json
-from typing import Any, Literal, get_origin
+import hashlib
+from collections.abc import Mapping
+from typing import Any, Final, Literal, get_args, get_origin
 
 from pydantic import BaseModel
 from pydantic.fields import FieldInfo
 from pydantic_core import to_json
 
 from glassraft.tasks.annotation_schema import AnnotationSchema
-from glassraft.tasks.value_parts import DEFAULTS_KEY, UNSET_KEY, ValueChanged, find_field_name, list_unset_keys, walk
+from glassraft.tasks.value_parts import (
+    DEFAULTS_KEY,
+    JSON_SCALAR_TYPES,
+    UNSET_KEY,
+    ValueChanged,
+    find_field_name,
+    get_fields,
+    list_unset_keys,
+    walk,
+)
+
+_FINGERPRINT_LENGTH: Final = 4
 
 
 def mark_unset_fields(stored: Any, value: Any, schema: AnnotationSchema) -> None:
@@ -29,12 +41,15 @@ def mark_unset_fields(stored: Any, value: Any, schema: AnnotationSchema) -> None
 def set_defaults_aside(stored: Any, value: Any, schema: AnnotationSchema, kinds: tuple[type, ...]) -> None:
     """Move the constant defaults of the given classes in `stored` to where the receiver will not validate them."""
 
-    def move(part: Any, model: Any, _has_parts: bool) -> None:
-        unset = _list_unset_fields(part, model, schema) if type(part) is dict else {}
-        for key, name in unset.items():
-            if isinstance(getattr(model, name), kinds) and _has_constant_default(model, name):
+    def move(part: Any, record: Any, _has_parts: bool) -> None:
+        fields = get_fields(record)
+        if fields is None or type(part) is not dict:
+            return
+        for key in list(part):
+            name = key if key in fields else find_field_name(key, fields, schema.names_by_output_key)
+            if name and isinstance(fields[name], kinds) and _has_constant_default(record, name):
                 del part[key]
-                part.setdefault(DEFAULTS_KEY, {})[name] = _describe_default(getattr(model, name))
+                part.setdefault(DEFAULTS_KEY, {})[name] = _fingerprint(fields[name])
 
     walk(stored, value, move, schema, skips_scalars=True)
 
@@ -46,23 +61,44 @@ def restore_unset_fields(stored: Any, value: Any, schema: AnnotationSchema) -> N
         ValueChanged: `value` lacks a stored field, or has another default than the one that was set aside.
     """
 
-    def restore(part: Any, model: Any, _has_parts: bool) -> None:
+    def restore(part: Any, record: Any, _has_parts: bool) -> None:
         if type(part) is not dict or (UNSET_KEY not in part and DEFAULTS_KEY not in part):
             return
-        if not isinstance(model, BaseModel):
-            return
-        fields = vars(model)
-        for key in map(str, list_unset_keys(part)):
-            model.model_fields_set.discard(key if key in fields else find_field_name(key, fields, schema.names_by_key))
+        fields = get_fields(record) or {}
+        if isinstance(record, BaseModel):
+            record.model_fields_set.difference_update(_find_listed_fields(part, fields, schema).values())
         defaults = part.get(DEFAULTS_KEY)
-        for name in fields.keys() & defaults if type(defaults) is dict else ():
-            if name not in model.model_fields_set and _describe_default(fields[name]) != part[DEFAULTS_KEY][name]:
+        if type(defaults) is not dict:
+            return
+        for name in (fields.keys() & defaults.keys()) - part.keys():
+            if _fingerprint(fields[name]) != defaults[name]:
                 raise ValueChanged(
                     f"needs the default that its field {name!r} had when it was stored: restore that default until "
-                    "such jobs are gone, and make each default of the model valid for its field"
+                    "such jobs are gone, and make each default of its class valid for its field"
                 )
 
     walk(stored, value, restore, schema, skips_scalars=True)
+
+
+def check_listed_fields_are_unedited(stored: dict[Any, Any], model: Any, schema: AnnotationSchema) -> None:
+    """Raise `ValueChanged` if a model's stored form was edited, but still lists the edited field as unset."""
+    if not isinstance(model, BaseModel) or model.model_config.get("validate_default"):
+        return
+    declared = type(model).model_fields
+    for key, name in _find_listed_fields(stored, declared, schema).items():
+        field = declared[name]
+        is_comparable = type(field.default) in JSON_SCALAR_TYPES and not field.validate_default
+        if is_comparable and getattr(model, name) != field.default:
+            raise ValueChanged(
+                f"has a value for {key!r}, but lists that key under {UNSET_KEY}: remove it from the list"
+            )
+
+
+def _find_listed_fields(stored: dict[Any, Any], fields: Mapping[str, Any], schema: AnnotationSchema) -> dict[str, str]:
+    """Return the name of each of `fields` that a model's stored form lists as unset, by its key."""
+    keys = map(str, list_unset_keys(stored))
+    names = {key: key if key in fields else find_field_name(key, fields, schema.names_by_key) for key in keys}
+    return {key: name for key, name in names.items() if name}
 
 
 def _list_unset_fields(stored: dict[str, Any], model: Any, schema: AnnotationSchema) -> dict[str, str]:
@@ -76,16 +112,27 @@ def _list_unset_fields(stored: dict[str, Any], model: Any, schema: AnnotationSch
     return {key: name for key, name in names.items() if name and name not in model.__pydantic_fields_set__}
 
 
-def _describe_default(default: Any) -> Any:
-    """Return a JSON form of a default that is the same in every process."""
-    if isinstance(default, set | frozenset):
-        return sorted(map(_describe_default, default), key=repr)
-    return json.loads(to_json(default, inf_nan_mode="strings", serialize_unknown=True))
+def _fingerprint(default: Any) -> str:
+    """Return a hash that is the same in every process. It is too short to reveal a default that is a secret."""
+    parts = default if isinstance(default, set | frozenset) else [default]
+    texts = sorted(to_json(each, inf_nan_mode="strings", serialize_unknown=True) for each in parts)
+    return hashlib.sha256(b",".join(texts)).hexdigest()[:_FINGERPRINT_LENGTH]
 
 
-def _has_constant_default(model: BaseModel, name: str) -> bool:
-    """Return False for a field that was changed in place or has a factory, and for a union's tag, which must stay."""
-    field: FieldInfo | None = type(model).model_fields.get(name)
-    if field is None or field.default_factory is not None or get_origin(field.annotation) is Literal:
+def _has_constant_default(record: Any, name: str) -> bool:
+    """Return True if a field holds its default, unless that is a union's tag, which must be stored."""
+    value = getattr(record, name)
+    if isinstance(record, BaseModel):
+        if name in record.model_fields_set or name not in type(record).model_fields:
+            return False
+        field: Any = type(record).model_fields[name]
+        annotation = field.annotation
+    else:
+        field = record.__dataclass_fields__[name]
+        annotation = field.type
+        field = field.default if isinstance(field.default, FieldInfo) else field
+    if get_origin(annotation) is Literal and value in get_args(annotation):
         return False
-    return getattr(model, name) is field.default or (getattr(model, name) == field.default) is True
+    if field.default_factory in (list, dict, set):
+        return not value
+    return value is field.default or (value == field.default) is True

@@ -17,6 +17,7 @@ from typing import Any, Final
 from pydantic_core import to_jsonable_python
 
 from glassraft.tasks.annotation_schema import AnnotationSchema
+from glassraft.tasks.unset_fields import check_listed_fields_are_unedited
 from glassraft.tasks.value_parts import DEFAULTS_KEY, UNSET_KEY, ValueChanged, get_class, walk
 from glassraft.util.multi_value_mappings import reject_lost_values
 
@@ -43,7 +44,8 @@ def check_nothing_lost(given: Any, validated: Any, schema: AnnotationSchema) -> 
         if type(before) is dict and type(after) is dict:
             _check_keys(before, after)
         elif has_parts and type(before) in (dict, list):
-            return
+            if type(before) is dict and UNSET_KEY in before:
+                check_listed_fields_are_unedited(before, after, schema)
         elif isinstance(after, datetime.date):
             _check_not_a_timestamp(before, after)
         elif isinstance(before, (str, bytes, bytearray)):

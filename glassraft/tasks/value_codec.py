@@ -12,6 +12,7 @@ from collections import OrderedDict
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from enum import Enum
+from types import NoneType
 from typing import Any, Final
 
 from pydantic import TypeAdapter, ValidationError
@@ -41,6 +42,7 @@ _LARGE_NUMBER: Final = re.compile(rb"\de\+?1[5-9][],}]|[^\d.]\d{16}")
 _SIMPLE_DEFAULTS: Final = (*JSON_SCALAR_TYPES, Enum)
 _OTHER_FORMS: Final[tuple[tuple[bool, tuple[type, ...]], ...]] = (
     (False, ()),
+    (True, (NoneType,)),
     (True, _SIMPLE_DEFAULTS),
     (False, _SIMPLE_DEFAULTS),
     (True, (object,)),
@@ -86,10 +88,11 @@ class ValueCodec:
         """Return the items of an iterator or a web form, which pydantic cannot read twice, or misreads."""
         if type(part) in (dict, list) or isinstance(part, io.IOBase):
             return part
-        may_need_object = self._schema.has_input_validators and type(part).__module__ not in ("builtins", "itertools")
-        if isinstance(part, Iterator):
+        kind = part.__class__  # A lazy proxy has every special method, even if its target does not.
+        may_need_object = self._schema.has_input_validators and kind.__module__ not in ("builtins", "itertools")
+        if issubclass(kind, Iterator):
             return part if may_need_object else ReadItems(part)
-        if isinstance(part, dict) and type(part).items not in (dict.items, OrderedDict.items):
+        if issubclass(kind, dict) and kind.items not in (dict.items, OrderedDict.items):
             return part if may_need_object else to_plain_dict(part)
         return part
 
@@ -135,6 +138,8 @@ class ValueCodec:
         validated = self._read(self._adapter.validate_python(value, by_name=True))
         if validated is not value:
             check_nothing_lost(value, validated, self._schema)
+            if self._schema.has_fields:  # The value may be a stored form to which the caller has added a date.
+                restore_unset_fields(value, validated, self._schema)
         try:
             return self._serialize(validated, by_alias=True)
         except Exception:  # A validator may raise anything for a default, which it does not expect to see.

@@ -6,14 +6,16 @@ from collections.abc import Generator, Iterable
 from datetime import UTC, date, datetime, time
 from decimal import Decimal
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Annotated, Any, NamedTuple
 from zoneinfo import ZoneInfo
 
 import pytest
 from django.utils.datastructures import MultiValueDict
-from django.utils.functional import lazystr
+from django.utils.functional import SimpleLazyObject, lazystr
 from pydantic import AfterValidator, BaseModel, BeforeValidator, SecretStr
 from werkzeug.datastructures import CombinedMultiDict, ImmutableMultiDict
+from werkzeug.local import LocalProxy
 
 from glassraft import BadArgument
 from tests.tasks.typed_codecs import make_codec, send_argument, send_result
@@ -47,6 +49,9 @@ class Mail(BaseModel):
     to: str
 
 
+class Recipient(Mail, from_attributes=True): ...
+
+
 class Stamp(BaseModel):
     price: Decimal
     at: datetime
@@ -74,6 +79,8 @@ BOXES = ImmutableMultiDict([("to", "one"), ("to", "two")])
         (dict, lambda: CombinedMultiDict([BOXES]), "several values"),
         (Mail, lambda: CombinedMultiDict([BOXES]), "several values"),
         (dict[str, str], lambda: BOXES, "several values"),
+        (Any, lambda: LocalProxy(lambda: {"a": 1}), "from LocalProxy|cannot be converted"),
+        (Any, lambda: LocalProxy(lambda: "en"), "from LocalProxy|cannot be converted"),
         (Any, lambda: BOXES, "several values"),
         (Any, lambda: [MultiValueDict({"to": ["one", "two"]})], "several values"),
     ],
@@ -92,6 +99,9 @@ def test_value_that_would_change_is_rejected_with_the_cause(send, annotation, ma
         (dict[str, int], defaultdict(lambda: 9, a=1), {"a": 1}),
         (Mail, CombinedMultiDict([ImmutableMultiDict({"to": "one"})]), Mail(to="one")),
         (dict, MultiValueDict({"to": ["one"]}), {"to": "one"}),
+        (dict[str, int], LocalProxy(lambda: {"a": 1}), {"a": 1}),
+        (dict[str, int], SimpleLazyObject(lambda: {"a": 1}), {"a": 1}),
+        (Recipient, LocalProxy(lambda: SimpleNamespace(to="ada")), Recipient(to="ada")),
         (dict[str, int], Counter("aa"), {"a": 2}),
         (Any, OrderedDict(a=(1, 2)), {"a": [1, 2]}),
         (time, time(8, tzinfo=UTC), time(8, tzinfo=UTC)),

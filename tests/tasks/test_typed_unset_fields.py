@@ -10,7 +10,7 @@ from typing import Any, Literal
 from uuid import UUID, uuid4
 
 import pytest
-from pydantic import BaseModel, Field, create_model, field_serializer, field_validator
+from pydantic import BaseModel, Field, PostgresDsn, create_model, field_serializer, field_validator
 from pydantic.alias_generators import to_camel
 
 from glassraft import BadArgument
@@ -159,6 +159,48 @@ def test_changed_default_is_rejected_if_the_worker_must_supply_it():
     newer = create_model("LoosePatch", __base__=LoosePatch, email=(str | None, "ada@example.org"))
     with pytest.raises(BadArgument, match="default that its field 'email' had"):
         transfer(LoosePatch, LoosePatch(), newer)
+
+
+def test_valid_default_travels_as_a_value_next_to_an_invalid_none():
+    sender, receiver = (create_model("Run", note=(str, None), threads=(int, count)) for count in (2, 8))
+    assert transfer(sender, sender(), receiver).threads == 2
+
+
+def test_default_that_is_set_aside_is_not_stored():
+    model = create_model("Source", dsn=(PostgresDsn, "postgres://ada:swordfish@db/shop"))
+    assert "swordfish" not in str(make_codec(model).encode_call([model()], {}))
+
+
+@dataclass
+class Receipt:
+    id: int
+    error: str = None
+
+
+class Query(BaseModel):
+    mode: Literal["a", "b"] = None
+    tags: set[str] = Field(default_factory=list)
+    ids: list[int] = Field(default_factory=list, min_length=1)
+
+
+@pytest.mark.parametrize("send", [send_argument, send_result])
+@pytest.mark.parametrize("value", [Receipt(1), Receipt(1, "declined"), Query(), Query(mode="a")])
+def test_default_that_is_not_valid_for_its_field_arrives(send, value):
+    assert send(make_codec(type(value)), value) == value
+
+
+def test_edited_field_that_is_still_listed_as_unset_is_rejected():
+    codec = make_codec(Patch)
+    stored = codec.encode_result(Patch(name="Eve"))
+    assert send_argument(codec, stored).model_fields_set == {"name"}
+    with pytest.raises(BadArgument, match="has a value for 'email', but lists that key under __unset__"):
+        send_argument(codec, stored | {"email": "eve@example.org"})
+
+
+def test_stored_form_with_an_added_python_value_keeps_its_unset_fields():
+    codec = make_codec(StampedPatch)
+    stored = codec.encode_result(StampedPatch(id=uuid4())) | {"id": uuid4()}
+    assert send_argument(codec, stored).model_fields_set == {"id"}
 
 
 def test_old_worker_accepts_a_new_field_only_if_the_submitter_left_it_alone():
