@@ -66,10 +66,16 @@ class CourseLessons:
             raise BadArgument(f"no lesson has the ID {request.number}; choose one from the list of lessons")
         step = saved_step if request.step is None else request.step
         kept_step = saved_step if step < saved_step else 0  # A link to an earlier step must not move the saved place.
+        has_attempt_ended = False
 
         def save_progress_and_rules(guide: PlaygroundLessonRunner) -> None:
             """Save the progress and the rules seen so far, because the next part starts with a new model."""
-            self._save_attempt(name, guide, kept_step)
+            nonlocal has_attempt_ended
+            if not has_attempt_ended:  # Otherwise reviewing it would copy its answers into the next attempt.
+                self._save_attempt(name, guide, kept_step)
+            if guide.is_finished:
+                has_attempt_ended = True
+                self._save_result(name, guide)
             self._save_seen_raft_rules(window.model.rule_usage.last_uses)
 
         guide = PlaygroundLessonRunner(parts, self.texts)
@@ -78,6 +84,7 @@ class CourseLessons:
             answers = self._progress.saved_answers(name)
             if not answers and step >= guide.step_count:  # The page with the score was reloaded.
                 answers = self._progress.saved_answers(name, of_finished_attempt=True)
+                has_attempt_ended = request.step is not None
             guide.restore_answers(answers)
             guide.skip_to_step(step)
             if request.step is None and guide.current_step_with_outcome.is_restored:
@@ -112,9 +119,14 @@ class CourseLessons:
         if not guide.is_finished:
             step = max(guide.step_index, kept_step)
             return self._progress.save_record_fields(name, step=step, edition=CURRENT_EDITION, answers=guide.answers)
+        self._progress.save_record_fields(name, step=0, answers={}, done=True, final_answers=guide.answers)
+
+    def _save_result(self, name: str, guide: PlaygroundLessonRunner) -> None:
+        """Save what the page with the score shows, without changing an attempt that has begun since."""
+        self._progress.reload()
         if guide.is_quiz:
             self._save_quiz_score(guide)
-        self._progress.save_record_fields(name, step=0, done=True, answers={}, final_answers=guide.answers)
+        self._progress.save_record_fields(name, done=True, final_answers=guide.answers)
 
     def _save_quiz_score(self, guide: PlaygroundLessonRunner) -> None:
         """Save the best score. Questions that a link has skipped earn no points."""
