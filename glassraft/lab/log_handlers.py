@@ -1,4 +1,4 @@
-"""Removing the logging handlers that a student's code has added, before that code runs again.
+"""Removing the logging handlers that a student's code has added, when that code runs again and adds new ones.
 
 The file runs at every start of a simulated node, but its loggers belong to the process. Its handlers would otherwise
 accumulate until the process could open no more files.
@@ -15,20 +15,26 @@ _added_by_node: dict[int | None, _Attachments] = {}
 
 @contextmanager
 def replacing_log_handlers(node_id: int | None) -> Iterator[None]:
-    """Remove and close the handlers that the previous block with this `node_id` added, and record those of this one.
+    """Let the handlers that the block adds to a logger replace those that earlier blocks with this `node_id` added.
+
+    They are removed afterwards, so code that first looks for a handler, as `logging.basicConfig` does, keeps its own.
 
     Args:
         node_id: The node that is starting, or None for the top level of the file.
     """
-    for logger, handler in _added_by_node.pop(node_id, ()):
-        logger.removeHandler(handler)
-        with suppress(Exception):  # The handler's class may be the student's, and its file may be full.
-            handler.close()
     before = _find_attachments()
     try:
         yield
     finally:
-        _added_by_node[node_id] = _find_attachments() - before
+        added = _find_attachments() - before
+        changed_loggers = {logger for logger, _ in added}
+        earlier = _added_by_node.get(node_id, set()) - added
+        replaced = {(logger, handler) for logger, handler in earlier if logger in changed_loggers}
+        _added_by_node[node_id] = (earlier - replaced) | added
+        for logger, handler in replaced:
+            logger.removeHandler(handler)
+            with suppress(Exception):  # The handler's class may be the student's, and its file may be full.
+                handler.close()
 
 
 def _find_attachments() -> _Attachments:

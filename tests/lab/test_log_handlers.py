@@ -34,6 +34,18 @@ def test_handler_of_the_file_is_replaced_and_that_of_the_process_is_kept(logger,
     assert (tmp_path / "raft.log").read_text() == "once\n"
 
 
+def test_file_that_looks_for_its_handler_keeps_its_log(logger, tmp_path):
+    setup = (
+        "import logging\nlog = logging.getLogger(__name__)\n"
+        'if not log.handlers: log.addHandler(logging.FileHandler("raft.log", "w"))\n'
+    )
+    submission = load_source(setup + REFERENCE)
+    logger.error("first")
+    StudentModule(submission.code, submission.source, 1)
+    logger.error("second")
+    assert (tmp_path / "raft.log").read_text() == "first\nsecond\n"
+
+
 def test_each_node_keeps_one_handler_from_on_start(logger):
     assert START in REFERENCE
     add = "        logging.getLogger(__name__).addHandler(h := logging.NullHandler()); h.node = self.id\n"
