@@ -129,10 +129,28 @@ def test_reference_with_snapshots_is_not_in_doubt():
 
 
 def test_zip_is_read_and_copies_are_graded_once(tmp_path):
-    zipped = {"lab/my_raft.py": REFERENCE, "new.py": DRAFT, "__MACOSX/a.py": "class Raft: 1", "test.py": "pass"}
-    write_files(tmp_path, {"a/lab.zip": zip_files(zipped), "a/raft.py": REFERENCE, "a/raft_backup.py": REFERENCE})
+    own = REFERENCE + "VERSION = 2\n"
+    zipped = {"lab/my_raft.py": own, "new.py": DRAFT, "__MACOSX/a.py": "class Raft: 1", "test.py": "pass"}
+    write_files(tmp_path, {"a/lab.zip": zip_files(zipped), "a/raft.py": own, "a/raft_backup.py": own})
     [work], _ = find_submissions(tmp_path)
     assert [file.name for file in work.candidates] == ["raft.py", "lab.zip/new.py"]
+
+
+@pytest.mark.parametrize(
+    ("files", "expected"),
+    [
+        ({"my_raft.py": DRAFT, "reference.py": REFERENCE}, ["my_raft.py"]),
+        ({"raft.py": DRAFT, "reference_snapshots.py": SNAPSHOT_REFERENCE_PATH.read_bytes()}, ["raft.py"]),
+        ({"my_raft.py": SKELETON_PATH.read_bytes(), "lab.zip": zip_files({"reference.py": REFERENCE})}, ["my_raft.py"]),
+        ({"reference.py": REFERENCE}, ["reference.py"]),
+        ({"my_raft.py": REFERENCE, "my_raft.py~": DRAFT, "report.tex": DRAFT, "report.rst": DRAFT}, ["my_raft.py"]),
+        ({"my_raft.py~": DRAFT}, ["my_raft.py~"]),
+    ],
+)
+def test_reference_backup_and_report_do_not_compete_with_the_students_file(tmp_path, files, expected):
+    write_files(tmp_path / "a", files)
+    [work], _ = find_submissions(tmp_path)
+    assert [file.name for file in work.candidates] == expected
 
 
 def test_unreadable_solution_has_no_mark_and_a_missing_one_has_0(grade_class):
@@ -203,6 +221,7 @@ def test_later_stage_earns_the_same_with_and_without_the_earlier_one(grade_class
     assert float(together["replication"]) < 20
     assert (alone["replication"], alone["max_mark"]) == (together["replication"], "20.0")
     assert "elections" not in alone
+    assert {check.partition("/")[0] for check in alone["failed_checks"].split()} == {"replication"}
 
 
 @pytest.mark.thorough

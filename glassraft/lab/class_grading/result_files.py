@@ -11,7 +11,7 @@ from xml.etree import ElementTree
 from glassraft.lab.class_grading.marks import MarkingScheme
 from glassraft.lab.class_grading.partial_credit import Outcomes
 from glassraft.lab.report_text import format_failure
-from glassraft.lab.verdict import Failure, Report, StageResult
+from glassraft.lab.verdict import ALL_STAGES, Failure, Report, StageResult
 
 FAILURE_COLUMNS: Final = ("first_failure", "rule", "section", "line", "explanation", "replay")
 
@@ -65,12 +65,14 @@ def format_gradebook(results: Sequence[StudentResult], scheme: MarkingScheme) ->
     rows: list[list[object]] = [
         ["name", "mark", "max_mark", *scheme.points, "failed_checks", "unsafe_deduction", "id", "doubt"]
     ]
+    omitted = set(ALL_STAGES) - set(scheme.points)
     for name, _, outcomes, import_id, doubt in results:
         if outcomes is None:
             rows.append([name, "", scheme.max_mark, *[""] * len(scheme.points), "", "", import_id, doubt])
         else:
             marks = [scheme.mark(outcomes), scheme.max_mark, *scheme.stage_marks(outcomes)]
-            failed = " ".join(check for check, failure in outcomes.items() if failure)
+            graded = (check for check in outcomes if check.partition("/")[0] not in omitted)
+            failed = " ".join(check for check in graded if outcomes[check])
             rows.append([name, *marks, failed, scheme.unsafe_deduction(outcomes), import_id, doubt])
     return _encode_csv(rows)
 
