@@ -50,8 +50,8 @@ _FAULT_BY_HTTP_STATUS = {413: "too_large", 503: "busy"}
 
 _OPEN_NODE_MESSAGE = (
     "the node at {address} has no secrets, but config.json requires them. It probably belongs to another cluster, such "
-    "as that of `python cluster.py`: stop that cluster, or use other ports. If it is yours, restart it with this "
-    "config.json"
+    "as the teaching cluster of cluster.py: stop that cluster, or use other ports. If it is yours, restart it with "
+    "this config.json"
 )
 
 

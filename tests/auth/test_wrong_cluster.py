@@ -82,7 +82,7 @@ def test_client_that_requires_secrets_sends_nothing_to_an_open_node(
     if source == "variable":
         monkeypatch.setenv("GLASSRAFT_SECRET", "apps:a-secret-of-apps")
     server = serve(configure(tmp_path))
-    with pytest.raises(Fault, match=r"has no secrets, but config.json requires them.*python cluster.py"):
+    with pytest.raises(Fault, match=r"has no secrets, but config.json requires them.*cluster of cluster.py"):
         submit(server, project)
     assert server.called == [AUTHENTICATION_PROBE]
 
