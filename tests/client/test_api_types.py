@@ -195,6 +195,8 @@ def exercise_cluster(check, queue):
     queue.take("anonymous")
     queue.tell_problem("broken", ["default"], "cannot start processes", about={})
     check(queue.workers.list)
+    queue.workers.quiet("described")
+    check(queue.workers.list)
 
 
 @pytest.mark.thorough
