@@ -46,7 +46,7 @@ def set_defaults_aside(stored: Any, value: Any, schema: AnnotationSchema, kinds:
         if fields is None or type(part) is not dict:
             return
         for key in list(part):
-            name = key if key in fields else find_field_name(key, fields, schema.names_by_output_key)
+            name = find_field_name(key, fields, schema.names_by_output_key)
             if name and isinstance(fields[name], kinds) and _has_constant_default(record, name):
                 del part[key]
                 part.setdefault(DEFAULTS_KEY, {})[name] = _fingerprint(fields[name])
@@ -97,7 +97,7 @@ def check_listed_fields_are_unedited(stored: dict[Any, Any], model: Any, schema:
 def _find_listed_fields(stored: dict[Any, Any], fields: Mapping[str, Any], schema: AnnotationSchema) -> dict[str, str]:
     """Return the name of each of `fields` that a model's stored form lists as unset, by its key."""
     keys = map(str, list_unset_keys(stored))
-    names = {key: key if key in fields else find_field_name(key, fields, schema.names_by_key) for key in keys}
+    names = {key: find_field_name(key, fields, schema.names_by_key) for key in keys}
     return {key: name for key, name in names.items() if name}
 
 
@@ -108,7 +108,7 @@ def _list_unset_fields(stored: dict[str, Any], model: Any, schema: AnnotationSch
     fields = vars(model)
     if fields.keys() <= model.__pydantic_fields_set__:
         return {}
-    names = {key: key if key in fields else find_field_name(key, fields, schema.names_by_output_key) for key in stored}
+    names = {key: find_field_name(key, fields, schema.names_by_output_key) for key in stored}
     return {key: name for key, name in names.items() if name and name not in model.__pydantic_fields_set__}
 
 

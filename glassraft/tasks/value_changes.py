@@ -163,8 +163,8 @@ def _check_hidden_contents(before: Any, after: Any) -> None:
 def _check_keys(given: dict[Any, Any], validated: dict[Any, Any]) -> None:
     if len(validated) >= len(given):
         return
-    for key in given.keys() & {UNSET_KEY, DEFAULTS_KEY} - validated.keys():
-        raise ValueChanged(f"has the key {key!r}, which is reserved for models: remove it")
+    if reserved := (given.keys() & {UNSET_KEY, DEFAULTS_KEY}) - validated.keys():
+        raise ValueChanged(f"has the key {min(reserved)!r}, which is reserved for models: remove it")
     if set(map(type, given)) != set(map(type, validated)) and validated:
         raise ValueChanged("has keys that become equal when they are converted: pass keys of the annotated type")
 
@@ -185,8 +185,9 @@ def _check_base64(given: str | bytes | bytearray, validated: Any) -> None:
         return
     if not isinstance(given, str):
         raise ValueChanged(f"is binary data, which would be decoded as base64: {BASE64_REMEDY}")
-    for decode, alphabet in ((base64.b64decode, "+/"), (base64.urlsafe_b64decode, "+/-_")):
+    has_base64_layout = _BASE64_TEXT.fullmatch(given)
+    for decode, foreign_characters in ((base64.b64decode, "-_"), (base64.urlsafe_b64decode, "")):
+        is_base64 = has_base64_layout and set(given).isdisjoint(foreign_characters)
         with suppress(ValueError):
-            is_base64 = _BASE64_TEXT.fullmatch(given) and not set(given) & (set("-_") - set(alphabet))
             if not is_base64 and decode(before) == after:
                 raise ValueChanged(f"is not only base64, and the other characters would be dropped: {BASE64_REMEDY}")

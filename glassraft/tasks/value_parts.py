@@ -60,7 +60,7 @@ def walk(before: Any, after: Any, visit: Visitor, schema: AnnotationSchema, *, s
         after: The value after it.
         visit: The function to call for each pair.
         schema: The annotation of the value.
-        skips_scalars: Whether to omit the parts of `before` that are JSON scalars, even if they differ.
+        skips_scalars: Whether to omit the parts of `before` that are scalars, even if they differ.
 
     Raises:
         ValueChanged: `visit` raised it, or `after` lacks a key of `before` because its type does not declare it.
@@ -191,7 +191,9 @@ def _pair_with_fields(
 
 
 def find_field_name(key: str, fields: Mapping[str, Any], names_by_key: Mapping[str, list[str]]) -> str:
-    """Return the name of the field that has a key as its alias, or an empty string if there is none."""
+    """Return the name of the field that has a key as its name or alias, or an empty string if none does."""
+    if key in fields:
+        return key
     return next((name for name in names_by_key.get(key, ()) if name in fields), "")
 
 
