@@ -21,7 +21,8 @@ RESULTS_FILE_NAME: Final = "results.json"
 def format_gradescope(result: StudentResult, scheme: MarkingScheme) -> bytes:
     """Return a document with one test per check. Without a mark, the score is 0, because the format requires one."""
     if result.outcomes is None:
-        return _encode(0, f"There is no mark yet, and this 0 is a placeholder. {make_printable(result.doubt)}", [])
+        notice = "This submission has no mark yet, so its score of 0 is a placeholder."
+        return _encode(0, f"{notice} {make_printable(result.doubt)}", [])
     failures = result.report.failures
     output = _format_feedback(failures[0]) if failures else "Every check passed."
     if deduction := scheme.unsafe_deduction(result.outcomes):
