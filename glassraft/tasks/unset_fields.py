@@ -114,9 +114,19 @@ def _list_unset_fields(stored: dict[str, Any], model: Any, schema: AnnotationSch
 
 def _fingerprint(default: Any) -> str:
     """Return a hash that is the same in every process. It is too short to reveal a default that is a secret."""
-    parts = default if isinstance(default, set | frozenset) else [default]
-    texts = sorted(to_json(each, inf_nan_mode="strings", serialize_unknown=True) for each in parts)
-    return hashlib.sha256(b",".join(texts)).hexdigest()[:_FINGERPRINT_LENGTH]
+    return hashlib.sha256(_to_stable_text(default)).hexdigest()[:_FINGERPRINT_LENGTH]
+
+
+def _to_stable_text(value: Any) -> bytes:
+    """Represent a value with each of its sets sorted, because their order differs between processes."""
+    fields = value if isinstance(value, dict) else get_fields(value)
+    if fields is not None:
+        return b"{%b}" % b",".join(map(_to_stable_text, fields.items()))
+    if isinstance(value, set | frozenset):
+        return b"{%b}" % b",".join(sorted(map(_to_stable_text, value)))
+    if isinstance(value, list | tuple):
+        return b"[%b]" % b",".join(map(_to_stable_text, value))
+    return to_json(value, inf_nan_mode="strings", serialize_unknown=True)
 
 
 def _has_constant_default(record: Any, name: str) -> bool:
@@ -133,6 +143,6 @@ def _has_constant_default(record: Any, name: str) -> bool:
         field = field.default if isinstance(field.default, FieldInfo) else field
     if get_origin(annotation) is Literal and value in get_args(annotation):
         return False
-    if field.default_factory in (list, dict, set):
-        return not value
-    return value is field.default or (value == field.default) is True
+    default = field.default_factory() if field.default_factory in (list, dict, set) else field.default
+    # A dataclass does not record what was set, and 0.0 equals 0 but has another fingerprint.
+    return value is default or ((value == default) is True and _fingerprint(value) == _fingerprint(default))
