@@ -35,11 +35,13 @@ def _rank_failed_jobs(queue: "JobQueue") -> dict[int, int]:
     batch_ids = dict(_iter_failed_batches(queue))
     if not batch_ids:
         return {}
+    oldest_id = min(batch_ids.values())
     sorter: TopologicalSorter[int] = TopologicalSorter()
     for state in (DEAD, CANCELLED):
-        for job in _iter_jobs_newer_than(queue, state, min(batch_ids.values())):
+        for job in _iter_jobs_newer_than(queue, state, oldest_id):
             number = parse_job_id(job["id"])
-            sorter.add(number, *map(parse_job_id, job.get("after", ())))
+            # A rank would put an older dependency after its own dependents that have none.
+            sorter.add(number, *(each for each in map(parse_job_id, job.get("after", ())) if each >= oldest_id))
             if job.get("batch") in batch_ids:
                 sorter.add(batch_ids[job["batch"]], number)
     with suppress(CycleError):  # The nodes accept a very long cycle, for which no order is right.

@@ -103,3 +103,13 @@ def test_last_step_waits_for_newer_jobs_in_a_list_of_more_than_1000_ids(queue, i
     queue.cancel_many([last, *unrelated, member])
     results = queue.retry_many([last, *unrelated, member])
     assert [result["state"] for result in results] == ["waiting", *["ready"] * 1_001]
+
+
+def test_chain_keeps_its_order_in_a_list_of_more_than_1000_ids_if_a_newer_batch_has_failed(queue):
+    first, second = make_failed_chain(queue, {"task": "step"})
+    unrelated = queue.submit_many([{"task": "mail"}] * 1_000)
+    with queue.batch() as batch:
+        queue.cancel(batch.submit("part"))
+    queue.cancel(queue.submit("report", after=[first]))
+    results = queue.retry_many([first, second, *unrelated])
+    assert [result["state"] for result in results[:2]] == ["ready", "waiting"]
