@@ -5,7 +5,6 @@ calling `settings.configure()` for example, so it is imported first and Django i
 Nothing here imports Django unless the application uses it.
 """
 
-import logging
 import os
 import pickle
 import sys
@@ -19,7 +18,6 @@ from typing import Any, Final
 from glassraft.errors import BadArgument
 
 SETTINGS_ENV_VAR: Final = "DJANGO_SETTINGS_MODULE"
-LOGGER: Final = logging.getLogger("glassraft.worker")
 
 
 def is_django_set_up() -> bool:
@@ -95,14 +93,18 @@ class DjangoSetup:
                 import_module(module)
         self._set_up()
 
+    def find_mismatch(self) -> str:
+        """Describe a setting that could not be copied and that this process has not set itself, or return ""."""
+        for name, data in self.pickled_settings.items():
+            if data is None and name not in _overridden_setting_names():
+                return (
+                    f"jobs would run without the Django setting {name}, which cannot be pickled for their processes: "
+                    "use a settings module, or call settings.configure() in a task module"
+                )
+        return ""
+
     def _set_up(self) -> None:
         if not self.settings_module and not _settings().configured:
-            for name in (name for name, value in self.pickled_settings.items() if value is None):
-                LOGGER.warning(
-                    "job processes lack the Django setting %s, which cannot be pickled: use a settings module, or "
-                    "call settings.configure() in a task module",
-                    name,
-                )
             _settings().configure(**{name: pickle.loads(data) for name, data in self.pickled_settings.items() if data})
         if not is_django_set_up():
             import_module("django").setup()

@@ -15,7 +15,7 @@ from glassraft.worker.function_description import FunctionDescription, describe_
 
 
 class RegistrationMismatch(BadArgument):
-    """A process that runs jobs lacks one of the worker's hooks, or has another function for one of its tasks."""
+    """A process that runs jobs lacks a hook or Django setting of the worker, or has another function for a task."""
 
 
 def check_tasks_are_registered(tasks: Mapping[str, Task[..., Any]]) -> None:

@@ -13,7 +13,7 @@ from tests.support.live_cluster import PortAllocator, eventually
 from tests.support.postgresql import PostgreSQL, running_postgresql
 
 CONFIGURE = """
-import django
+import django, sys
 from django.conf import settings
 def configure(**more):
     settings.configure(INSTALLED_APPS=["shop"], SECRET_KEY="configured", **more)
@@ -21,7 +21,7 @@ def configure(**more):
 """
 MAIN_SCRIPT = f"""{CONFIGURE}
 if __name__ == "__main__":
-    configure(CALLBACK=lambda: None)
+    configure(CALLBACK=(lambda: None) if "--lambda" in sys.argv else print)
     import shop.native_tasks
     from glassraft import JobQueue, Worker
     print("1 job at a time from default", flush=True)
@@ -56,14 +56,25 @@ def test_missing_settings_are_reported_in_one_line(settings: str, tmp_path: Path
 @pytest.mark.thorough
 @pytest.mark.parametrize("place", ["task module", "main script"])
 def test_job_processes_get_configured_settings(place: str, address: str, queue: JobQueue, tmp_path: Path) -> None:
-    (tmp_path / "prepare.py").write_text(f"{CONFIGURE}configure()\n")
+    (tmp_path / "prepare.py").write_text(f"{CONFIGURE}configure(CALLBACK=lambda: None)\n")
     (tmp_path / "main.py").write_text(MAIN_SCRIPT)
     with_modules = [*WORKER, "--tasks", "prepare", "--tasks", "shop.native_tasks"]
     command = with_modules if place == "task module" else [sys.executable, "main.py"]
     environment = project_environment(DJANGO_SETTINGS_MODULE="", GLASSRAFT_CLUSTER=address)
-    with running_worker(command, tmp_path, environment) as log:
+    with running_worker(command, tmp_path, environment):
         assert queue.submit("describe").result(60) == ["shop.Order", "configured"]
-    assert ("lack the Django setting CALLBACK" in log.read_text(encoding="utf-8")) == (place == "main script")
+
+
+@pytest.mark.thorough
+def test_worker_runs_no_job_if_its_processes_lack_a_setting(address: str, queue: JobQueue, tmp_path: Path) -> None:
+    (tmp_path / "main.py").write_text(MAIN_SCRIPT.replace(".run()", ".run(burst=True)"))
+    job = queue.submit("describe")
+    environment = project_environment(DJANGO_SETTINGS_MODULE="", GLASSRAFT_CLUSTER=address)
+    process = run([sys.executable, "main.py", "--lambda"], tmp_path, environment)
+    details = job.refresh()
+    assert (process.returncode, details["state"], details["failures"]) == (1, "ready", 0)
+    job.cancel()
+    assert "without the Django setting CALLBACK" in process.stderr.splitlines()[-1]
 
 
 @pytest.fixture(scope="module")
