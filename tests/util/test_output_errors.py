@@ -1,5 +1,6 @@
 """Tests of real processes that ignore the errors of their standard streams."""
 
+import errno
 import os
 import subprocess
 import sys
@@ -60,7 +61,8 @@ except OSError:
 
 
 @posix_only
-def test_output_continues_when_the_disk_has_room_again(tmp_path: Path) -> None:
+@pytest.mark.parametrize("options", [[], ["-u"]], ids=["buffered", "unbuffered"])
+def test_loss_is_reported_when_the_disk_has_room_again(options: list[str], tmp_path: Path) -> None:
     source = """
 import resource
 ignore_output_errors()
@@ -72,9 +74,11 @@ resource.setrlimit(resource.RLIMIT_FSIZE, (soft, hard))
 print("afterwards")
 """
     with open(tmp_path / "output", "wb") as output:
-        assert run(source, stdout=output).returncode == 0
-    *earlier, last = (tmp_path / "output").read_text().splitlines()
+        assert run(source, *options, stdout=output).returncode == 0
+    *earlier, notice, last = filter(None, (tmp_path / "output").read_text().splitlines())
     assert set(earlier) <= {"while full"}
+    lost_bytes = (10_000 - len(earlier)) * len("while full\n")
+    assert notice == f"glassraft: about {lost_bytes:,} bytes of output were lost here: {os.strerror(errno.EFBIG)}"
     assert last == "afterwards"
 
 
