@@ -263,7 +263,10 @@ USES: dict[str, Use] = {
     ),
     "workers.quiet(worker)": (lambda c: (c.queue.take(c.stored), c.client.workers.quiet(c.name)), finds),
     "workers.resume(worker)": (lambda c: (c.queue.take(c.name), c.client.workers.resume(NORMAL)), finds),
-    "$ workers quiet worker": (lambda c: (c.queue.take(NORMAL), run("workers", "quiet", c.name)), finds),
+    "$ workers quiet worker": (
+        lambda c: (c.queue.take(NORMAL, about={"quiet": True}), run("workers", "quiet", c.name)),
+        finds,
+    ),
     "$ workers resume worker": (lambda c: (c.queue.take(NORMAL), run("workers", "resume", c.name)), finds),
 }
 """Every use of a name in the library, and, marked with `$`, on the command line."""

@@ -1,7 +1,9 @@
 """The `workers` command, which lists workers, and pauses or resumes their claiming of jobs."""
 
 import argparse
+import time
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from typing import Any, Final
 
 from glassraft.cli import options as args
@@ -9,10 +11,16 @@ from glassraft.cli.format import jobs
 from glassraft.cli.format.output import print_as_json_or_text
 from glassraft.cli.options import CommandRegistry
 from glassraft.client.client import JobQueue
+from glassraft.errors import NoQuorum, OutcomeUnknown
 from glassraft.jobqueue.states import RUNNING
+from glassraft.jobqueue.validators import normalise_name
+from glassraft.rpc.xmlrpc_faults import Fault
 
 MAX_RUNNING_JOBS_FETCHED: Final = 1_000
 """Maximum number of running jobs, newest first, that are fetched to show what each worker runs."""
+ACKNOWLEDGEMENT_TIMEOUT_S: Final = 30.0
+"""Seconds to wait for a worker to report its new state. A busy one needs two lease renewals, which are 10 s apart."""
+ACKNOWLEDGEMENT_POLL_INTERVAL_S: Final = 0.25
 
 
 def add_commands(commands: CommandRegistry) -> None:
@@ -57,17 +65,35 @@ def _list_workers_command(options: argparse.Namespace) -> None:
 
 
 def _pause_worker_command(options: argparse.Namespace) -> None:
-    with args.open_queue(options) as queue:
-        queue.workers.quiet(options.worker)
-    _print_request(options, "stop claiming jobs", quiet=True)
+    _change_state(options, "has stopped claiming jobs", quiet=True)
 
 
 def _resume_worker_command(options: argparse.Namespace) -> None:
+    _change_state(options, "claims jobs again", quiet=False)
+
+
+def _change_state(options: argparse.Namespace, effect: str, *, quiet: bool) -> None:
     with args.open_queue(options) as queue:
-        queue.workers.resume(options.worker)
-    _print_request(options, "claim jobs again", quiet=False)
+        _request_until_acknowledged(queue, options.worker, quiet=quiet)
+    print_as_json_or_text(options, {"worker": options.worker, "quiet": quiet}, lambda _: f"{options.worker} {effect}")
 
 
-def _print_request(options: argparse.Namespace, effect: str, *, quiet: bool) -> None:
-    message = f"asked {options.worker} to {effect}; the list of workers shows this as requested until it acknowledges"
-    print_as_json_or_text(options, {"worker": options.worker, "quiet": quiet}, lambda _: message)
+def _request_until_acknowledged(queue: JobQueue, name: str, *, quiet: bool) -> None:
+    """Make a worker quiet or resume it. A new leader knows only what the worker reports, so it is asked again."""
+    request = queue.workers.quiet if quiet else queue.workers.resume
+    request(name)
+    deadline = time.monotonic() + ACKNOWLEDGEMENT_TIMEOUT_S
+    while True:
+        with suppress(NoQuorum, Fault):  # The leader may be changing, or may not know the worker yet.
+            workers = {each["worker"]: each for each in queue.workers.list()}
+            worker = workers.get(name) or workers.get(normalise_name(name))
+            if worker is None or worker["quiet"] != quiet:
+                request(name)
+            elif not worker.get("quiet_pending"):
+                return
+        if time.monotonic() >= deadline:
+            raise OutcomeUnknown(
+                f"worker {name} has not acknowledged the request within {ACKNOWLEDGEMENT_TIMEOUT_S:g} s, so a leader "
+                "change may undo it: check that the worker is running, and repeat the command"
+            )
+        time.sleep(ACKNOWLEDGEMENT_POLL_INTERVAL_S)
