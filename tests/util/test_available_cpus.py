@@ -56,5 +56,5 @@ def test_cgroup_quota_limits_cpus(
 def test_default_concurrency_follows_cpu_affinity(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(os, "sched_getaffinity", lambda _: {3}, raising=False)
     queue = InMemoryQueue()
-    assert Worker(queue).slots == 1
+    assert Worker(queue, executor="threads").slots == 1
     queue.close()
