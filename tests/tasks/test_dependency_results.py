@@ -32,12 +32,11 @@ def run_one_success_and_one_failure(queue, **options):
     return [job.id for job in jobs]
 
 
-def test_deleted_failure_is_omitted_but_deleted_result_raises(queue, caplog):
+def test_deleted_failure_is_omitted_but_deleted_result_raises(queue):
     succeeded, dead = parts = run_one_success_and_one_failure(queue)
     total = queue.submit("total", after=parts)
     queue.purge(dead)
     assert fetch_dependency_results(parts, queue, total) == {succeeded: 7}
-    assert not caplog.records
     queue.purge(succeeded)
     total.retry()
     with pytest.raises(ResultsGone, match=succeeded):
@@ -56,13 +55,13 @@ def test_deleted_batch_with_a_success_and_a_failure_raises(queue, clock):
         fetch_dependency_results([batch], queue, total)
 
 
-def test_deleted_dependency_is_omitted_with_a_warning_if_node_reports_no_outcome(queue, caplog, monkeypatch):
+def test_deleted_dependency_raises_if_node_reports_no_outcome(queue, monkeypatch):
     succeeded, _ = parts = run_one_success_and_one_failure(queue)
     total = queue.submit("total", after=parts)
     queue.purge(succeeded)
     monkeypatch.setattr(queue, "get", lambda job: {"after": parts})
-    assert fetch_dependency_results(parts, queue, total) == {}
-    assert f"omits the deleted dependency {succeeded}, which may have succeeded" in caplog.text
+    with pytest.raises(ResultsGone, match=succeeded):
+        fetch_dependency_results(parts, queue, total)
 
 
 @pytest.mark.sampled(3)
@@ -140,3 +139,16 @@ def test_retried_step_raises_until_its_dependency_has_finished(queue, has_batch)
         fetch_dependency_results(total["after"], queue, total["id"])
     queue.complete(dead, queue.take("w")[0]["token"], 8)
     assert fetch_dependency_results(total["after"], queue, total["id"]) == {succeeded: 7, dead: 8}
+
+
+def test_retried_step_raises_after_the_retry_has_left_its_history(queue):
+    dead, _, total = start_step_after_a_dead_job(queue, has_batch=False)
+    queue.fail(total["id"], total["token"], "down", retry=False)
+    queue.retry(total["id"])
+    for _ in range(25):
+        queue.release(total["id"], queue.take("w")[0]["token"])
+    queue.take("w")
+    queue.retry(dead)
+    assert "retried" not in [row["event"] for row in queue.get(total["id"])["history"]]
+    with pytest.raises(NotFinished, match=dead):
+        fetch_dependency_results(total["after"], queue, total["id"])
