@@ -9,7 +9,7 @@ from unittest.mock import Mock
 
 import pytest
 
-from glassraft import AsyncJobQueue, NoCluster, NoQuorum, OutcomeUnknown
+from glassraft import AsyncJobQueue, BadArgument, JobQueue, NoCluster, NoQuorum, OutcomeUnknown
 from glassraft.client import async_client, deduplicated_rpc_client
 from glassraft.jobqueue import ids
 from glassraft.rpc import leader_client
@@ -159,3 +159,9 @@ def test_later_command_of_a_delayed_request_gets_the_whole_timeout(
 def test_call_keeps_its_whole_timeout(slow: SlowCluster) -> None:
     slow.down_until = 1.5 * TIMEOUT_S
     assert slow.run((0, submit), (0, lambda queue: queue.call(queue.sync.stats)))[-1] == {}
+
+
+@pytest.mark.parametrize("option", ["timeout_s", "session_ttl_s"])
+def test_option_is_rejected_for_a_wrapped_queue(option: str) -> None:
+    with JobQueue("127.0.0.1:1") as queue, pytest.raises(BadArgument, match=option):
+        AsyncJobQueue(queue, **{option: 60})
