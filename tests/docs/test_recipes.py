@@ -385,6 +385,7 @@ def test_sentry_gets_one_event_with_the_exception_per_dead_job(recipe: Recipe, s
     [exception] = event["exception"]["values"]
     assert exception["type"] == "ZeroDivisionError"
     assert exception["stacktrace"]["frames"][-1]["function"] == "split_bill"
+    assert not any(frame.get("vars") for frame in exception["stacktrace"]["frames"])  # They include the arguments.
     assert event["tags"]["task"] == "split_bill"
     assert re.search(rf"^\S+ {event['tags']['job']} split_bill failed and will not be retried$", output, re.MULTILINE)
     assert output.count("Traceback") == 1
