@@ -2,7 +2,7 @@
 
 import pytest
 
-from glassraft.events import EventsMissed, ReplayedNode, decode_event
+from glassraft.events import EventsMissed, Fold, ReplayedNode, decode_event
 from glassraft.events.gaps import GapDetector
 
 STATE = {"event": "state", "role": "leader", "log": [[1, 1, 1]], "commit_index": 1, "members": [1, 2, 3]}
@@ -60,3 +60,21 @@ def test_identifying_the_leader_does_not_end_its_slow_replication():
     node = replay_after_gap({"event": "slow_replication", "index": 2, "over": False})
     node.apply({"event": "commit", "index": 2, "holders": [1, 2]})
     assert node.slow_index == 2
+
+
+@pytest.mark.parametrize(
+    ("events", "has_missed_events"),
+    [
+        pytest.param([{"seq": 2}], False, id="next"),
+        pytest.param([{"seq": 9, "omitted": 7}], False, id="omitted heartbeats"),
+        pytest.param([{"seq": 9, "omitted": 6}], True, id="lost line"),
+        pytest.param([{"seq": 3}, {"seq": 4}], True, id="after the gap"),
+        pytest.param([{"seq": 3}, STATE | {"seq": 9}], False, id="full state"),
+    ],
+)
+def test_fold_reports_a_gap_but_keeps_the_state_for_a_caller_that_filters(events, has_missed_events):
+    fold = Fold()
+    for event in (STATE | {"seq": 1}, *events):
+        fold.apply({"event": "remark", "node": 1, "ts": 0.0, "term": 1} | event)
+    assert fold.nodes[1].has_missed_events == has_missed_events
+    assert (fold.nodes[1].role, fold.nodes[1].members) == ("leader", [1, 2, 3])

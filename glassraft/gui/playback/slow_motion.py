@@ -253,7 +253,7 @@ class SlowMotionReplay:
                 if not isinstance(item, records.Send) or item.kind != first.kind:
                     return
                 self._sent_early.add(item.id)
-                self.model.fold.apply(item)
+                self.model.fold.apply_to_node(item, self.model.fold.add_node(item.node))
                 self._draw_message(self.model.fold.messages[item.id], at)
 
     def _is_slowed_vote_request(self, flight: MessageRecord, at: float) -> bool:
