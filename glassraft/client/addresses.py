@@ -2,7 +2,8 @@
 
 import os
 import re
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
 from pathlib import Path
 from typing import Final, TypeAlias
 from urllib.parse import unquote
@@ -17,6 +18,9 @@ from glassraft.util.suggested_commands import format_command
 
 CLUSTER_ENV_VAR: Final = "GLASSRAFT_CLUSTER"
 """Environment variable that holds the default cluster, as comma-separated addresses or a config.json path."""
+
+_HIDDEN_CLUSTER_ENV_VAR: Final = "GLASSRAFT_HIDDEN_CLUSTER"
+"""Environment variable that holds the default cluster which an isolated test and its subprocesses must not use."""
 
 ClusterLocation: TypeAlias = Sequence[tuple[str, int]] | Sequence[str] | str | os.PathLike[str]
 """A cluster's location: `(host, port)` pairs, `HOST:PORT` strings (listed or comma-separated), or a config.json
@@ -48,8 +52,46 @@ def _extract_host_and_port(match: re.Match[str]) -> tuple[str, int]:
 def default_cluster_location(*, for_command: bool = False) -> str | Path:
     """Return `GLASSRAFT_CLUSTER`, or else the path of the default config.json. Raise `BadArgument` without either.
 
-    docs/config.md states this rule, which every command and script follows.
+    docs/config.md states this rule, which every command and script follows. A hidden cluster also raises `BadArgument`.
     """
+    location = _find_default_cluster_location(for_command)
+    hidden = os.environ.get(_HIDDEN_CLUSTER_ENV_VAR)
+    if hidden and hidden == _normalise_location(location):
+        raise BadArgument(
+            "the default cluster is hidden from a test that uses job_queue or isolated_queue(), and from its "
+            "subprocesses. To reach that cluster anyway, use --cluster FILE or --cluster HOST:PORT (in Python, "
+            "JobQueue(...))"
+        )
+    return location
+
+
+@contextmanager
+def hide_default_cluster() -> Iterator[None]:
+    """Make this process, and those that it starts within the block, reject the cluster that is the default now.
+
+    Another cluster that becomes the default later is the test's own choice, and stays usable in nested blocks too.
+    """
+    if _HIDDEN_CLUSTER_ENV_VAR in os.environ:
+        yield
+        return
+    try:
+        hidden = _normalise_location(_find_default_cluster_location(for_command=False))
+    except BadArgument:
+        hidden = "none"  # This matches no location. Windows would drop an empty value.
+    os.environ[_HIDDEN_CLUSTER_ENV_VAR] = hidden
+    try:
+        yield
+    finally:
+        os.environ.pop(_HIDDEN_CLUSTER_ENV_VAR, None)
+
+
+def _normalise_location(location: str | Path) -> str:
+    """Return a text that is equal for all paths of one config.json."""
+    text = os.fspath(location)
+    return text if _regex_match_address_list(text) else os.path.realpath(text)
+
+
+def _find_default_cluster_location(for_command: bool) -> str | Path:
     text = os.environ.get(CLUSTER_ENV_VAR)
     if text:
         return text

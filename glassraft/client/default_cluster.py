@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any
 
-from glassraft.client.addresses import ClusterLocation, default_cluster_location, resolve_cluster
+from glassraft.client.addresses import ClusterLocation, default_cluster_location, hide_default_cluster, resolve_cluster
 from glassraft.client.transport import Transport
 from glassraft.embedded.clock import Clock
 from glassraft.errors import BadArgument
@@ -21,12 +21,16 @@ _test_transport: Transport | None = None
 
 @contextmanager
 def redirect_default_cluster(transport: Transport) -> Iterator[None]:
-    """Send all calls to the default cluster to `transport` within the block. This affects all threads."""
+    """Send all calls to the default cluster to `transport` within the block. This affects all threads.
+
+    A subprocess cannot reach `transport`, so its calls are rejected.
+    """
     global _test_transport
     previous = _test_transport
     _test_transport = transport
     try:
-        yield
+        with hide_default_cluster():
+            yield
     finally:
         _test_transport = previous
 
