@@ -34,6 +34,7 @@ def test_program_with_a_task_in_its_main_package_is_rejected(tmp_path: Path) -> 
     (tmp_path / "shop/__main__.py").write_text(SCRIPT)
     out, _ = run_script("import runpy; runpy.run_module('shop', run_name='__main__', alter_sys=True)", tmp_path)
     assert out.startswith("job processes cannot import some tasks (square)")
+    assert "a module that the program imports" in out
     assert 'executor="threads"' in out
 
 
