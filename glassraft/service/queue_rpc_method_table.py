@@ -76,10 +76,13 @@ class WorkerRegistryRpcHandlers:
 
         Its running jobs continue, and it learns of the change at its next `Take` or `Extend`. Until its `about` repeats
         the change, `ListWorkers` shows `"quiet_pending": true`, and a leader change may undo it. Returns
-        `{"worker", "quiet"}`. The fault is `not_found` if the leader does not know the worker.
+        `{"worker", "quiet"}`. The fault is `not_found` if the leader does not know the worker, with the detail
+        `has_exited` if the worker reported its exit.
         """
         worker = self._names.resolve("worker", worker)
         if not self._backend.workers.set_worker_paused(require_leader(self._backend), worker, quiet):
+            if self._backend.workers.has_exited(worker):
+                raise Fault.named("not_found", f"worker {worker!r} has exited", {"has_exited": True})
             raise Fault.named("not_found", f"no worker {worker!r} has been seen in the last five minutes")
         return {"worker": worker, "quiet": quiet}
 

@@ -9,6 +9,7 @@ Replicating it would cause the only writes in an idle cluster, for data that is 
 
 import threading
 import time
+from collections import deque
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Final
@@ -115,6 +116,7 @@ class WorkerRegistry:
         self._lock = threading.Lock()
         self._term = 0
         self._workers: dict[str, _WorkerRecord] = {}
+        self._exited: deque[str] = deque(maxlen=MAX_WORKERS)
         self._tasks_by_queue: dict[str, tuple[float, frozenset[str] | None]] = {}
         """Per queue, the expiry time of the cache entry and the tasks that the queue's workers can run."""
 
@@ -248,7 +250,13 @@ class WorkerRegistry:
             record = self._workers.get(worker)
             if record is not None and record.info.get("life") == incarnation:
                 del self._workers[worker]
+                self._exited.append(worker)
                 self._tasks_by_queue.clear()
+
+    def has_exited(self, worker: str) -> bool:
+        """Return True if a worker with this name has reported its exit in this term."""
+        with self._lock:
+            return worker in self._exited
 
     def is_paused(self, worker: str) -> bool:
         """Return True if the worker is paused and must not be given new jobs."""
@@ -294,6 +302,7 @@ class WorkerRegistry:
         if term != self._term:  # records from an earlier term may be long out of date
             self._term = term
             self._workers.clear()
+            self._exited.clear()
             self._tasks_by_queue.clear()
 
     def _remove_expired(self, now: float) -> None:

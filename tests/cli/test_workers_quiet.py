@@ -56,9 +56,16 @@ def test_command_repeats_a_forgotten_request_until_the_worker_acknowledges(
             report(quiet)
 
         report(not quiet)
-        forget_worker = partial(queue.tell_end, "w1", "1")  # as a new leader does
+        forget_worker = queue._transport.workers._workers.clear  # as a new leader does
         steps = [forget_worker, partial(report, not quiet), learn_and_acknowledge]
         assert run_command(action, queue, steps, monkeypatch) == 0
+
+
+@pytest.mark.parametrize(("action", "status"), [("quiet", 0), ("resume", REQUEST_REJECTED)])
+def test_command_stops_waiting_when_the_worker_exits(action: str, status: int, monkeypatch: pytest.MonkeyPatch) -> None:
+    with JobQueue.embedded() as queue:
+        queue.take("w1", about={"quiet": action == "resume", "life": "1"})
+        assert run_command(action, queue, [partial(queue.tell_end, "w1", "1")], monkeypatch) == status
 
 
 def test_command_fails_if_the_worker_is_unknown_or_does_not_acknowledge(

@@ -3,7 +3,6 @@
 import argparse
 import time
 from collections.abc import Mapping, Sequence
-from contextlib import suppress
 from typing import Any, Final
 
 from glassraft.cli import options as args
@@ -84,13 +83,18 @@ def _request_until_acknowledged(queue: JobQueue, name: str, *, quiet: bool) -> N
     request(name)
     deadline = time.monotonic() + ACKNOWLEDGEMENT_TIMEOUT_S
     while True:
-        with suppress(NoQuorum, Fault):  # The leader may be changing, or may not know the worker yet.
+        try:
             workers = {each["worker"]: each for each in queue.workers.list()}
             worker = workers.get(name) or workers.get(normalise_name(name))
             if worker is None or worker["quiet"] != quiet:
                 request(name)
             elif not worker.get("quiet_pending"):
                 return
+        except (NoQuorum, Fault) as error:  # The leader may be changing, or may not know the worker yet.
+            if isinstance(error, Fault) and error.detail.get("has_exited"):
+                if quiet:
+                    return
+                raise
         if time.monotonic() >= deadline:
             raise OutcomeUnknown(
                 f"worker {name} has not acknowledged the request within {ACKNOWLEDGEMENT_TIMEOUT_S:g} s, so a leader "
