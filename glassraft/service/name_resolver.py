@@ -78,6 +78,19 @@ class NameResolver:
                 self.resolve_jobs(item[3])
         return items
 
+    def resolve_renewals(self, items: Any) -> Any:
+        """Resolve the names in the declared options of a list of lease renewals, and return the list."""
+        for item in _elements(items):
+            if isinstance(item, list) and len(item) > 5:
+                self.resolve_fields(item[5])
+        return items
+
+    def resolve_declarations(self, options_by_task: Any) -> Any:
+        """Resolve the names in the options that tasks declare, and return the options."""
+        if isinstance(options_by_task, dict):
+            self.resolve_jobs(list(options_by_task.values()))
+        return options_by_task
+
     def resolve_all(self, kind: str, names: Any, queue: Any = DEFAULT_QUEUE) -> Any:
         """Return a list of names, or an object whose keys are names, with each name resolved."""
         if isinstance(names, dict):

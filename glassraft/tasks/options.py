@@ -3,11 +3,19 @@
 jobqueue/commands/job_options.py describes the options. Type checkers cannot read its table, so they are annotated here.
 """
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Literal, TypedDict
 
+from glassraft.errors import BadArgument
 from glassraft.jobqueue.commands.job_options import check_job
-from glassraft.tasks.job_specs import OPTIONS_REQUIRING_UNIQUE_KEY, Duration, Instant, job_to_wire
+from glassraft.tasks.job_specs import (
+    DEFAULT_JOB_OPTIONS_BY_TASK,
+    OPTIONS_REQUIRING_UNIQUE_KEY,
+    WIRE_NAME_BY_OPEN_OPTION,
+    Duration,
+    Instant,
+    job_to_wire,
+)
 
 
 class TaskOptions(TypedDict, total=False):
@@ -46,3 +54,21 @@ def check_options(name: str, options: Mapping[str, Any]) -> None:
     """Raise `BadArgument` if these job options are invalid for every job of the named task, whatever its arguments."""
     needs_key = "key" not in options and any(option in options for option in OPTIONS_REQUIRING_UNIQUE_KEY)
     check_job(job_to_wire({"task": name, **options, **({"key": "any"} if needs_key else {})}))
+
+
+def encode_declared_options(tasks: Iterable[str]) -> Mapping[str, Mapping[str, Any]]:
+    """Return the options that a worker can supply, in wire format, for those of the named tasks that declare any.
+
+    Raise `BadArgument` if one has become invalid, as `on_dead` can when its task is registered later.
+    """
+    declared = {}
+    for task in tasks:
+        defaults = DEFAULT_JOB_OPTIONS_BY_TASK.get(task, {})
+        options = {name: defaults[name] for name in WIRE_NAME_BY_OPEN_OPTION if defaults.get(name) is not None}
+        if options:
+            try:
+                check_options(task, options)
+            except BadArgument as error:
+                raise BadArgument(f"task {task!r}: {error}") from None
+            declared[task] = job_to_wire(options)
+    return declared

@@ -37,6 +37,7 @@ class WorkerQueueClient(Protocol):
         run_times: RunTimes = ...,
         progress: ProgressReports = ...,
         max_attempts: Mapping[str, int] = ...,
+        options: Mapping[str, Mapping[str, Any]] = ...,
     ) -> ClaimedJobs: ...
 
     def extend(

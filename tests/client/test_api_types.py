@@ -17,7 +17,7 @@ from glassraft.client.async_client import AsyncSchedules, AsyncWorkers
 from glassraft.client.job_claim_api import LeaseRenewals
 from glassraft.client.schedules import Schedules
 from glassraft.client.worker_admin_api import ClaimedJobs, Workers
-from glassraft.jobqueue.commands.job_options import JOB_OPTION_VALIDATORS
+from glassraft.jobqueue.commands.job_options import JOB_OPTION_VALIDATORS, WITHOUT
 from glassraft.jobqueue.machine.schema import CREATE_TABLES_SQL
 from glassraft.jobqueue.queries.reader import _INTERNAL_JOB_COLUMNS
 from glassraft.jobqueue.states import STATES
@@ -98,6 +98,7 @@ def read_jobs(check, queue, **options):
 
 def exercise_jobs(check, queue):
     batch = queue.batch("invoices")
+    queue.cancel(queue.submit("plain", on_dead={"task": "clean", "timeout": None}))
     on_dead = {"task": "clean", "args": [1], **OPTIONS, "at": "2099-01-01 00:00", "deadline": "2099-01-02 00:00"}
     first = batch.submit("resize", "cat.png", **OPTIONS, start_within="1d", on_dead=on_dead)
     waiting = queue.submit("zip", after=[first], on_dependency="run", delay=5, backoff={"delays": [1]}, on_dead="clean")
@@ -136,6 +137,9 @@ def exercise_jobs(check, queue):
     [job] = check(queue.take, "w3", ["lost"], start=True)
     queue.release_many([(job["id"], job["token"], 0, "", False, False, False, True)])
     check(queue.take, "w3", ["lost"])
+
+    queue.submit("short", queue="complete", timeout=None, lease=None, backoff=None, retention=None, on_dead=None)
+    check(queue.take, "w3", ["complete"])
 
     dependency = queue.submit("short")
     dependent = queue.submit("short", after=[dependency])
@@ -178,7 +182,7 @@ def exercise_schedules(check, queue, clock):
     links = {"after": [queue.submit("plain")], "on_dependency": "run", "batch": queue.batch().name, "on_dead": "clean"}
     check(schedules.set, "full", "report", 1, cron="@daily", **OPTIONS, **RELATIVE_TIMES, **links)
     check(schedules.set, "exact", "report", every=3_600, backoff={"delays": [1]})
-    check(schedules.set, "plain", "report", every=60)
+    check(schedules.set, "plain", "report", every=60, timeout=None)
     check(schedules.get, "plain")
     clock.move(61)
     eventually(lambda: schedules.get("plain")["history"])
@@ -238,7 +242,7 @@ def test_new_job_columns_and_options_are_declared():
     assert columns - set(_INTERNAL_JOB_COLUMNS) <= get_type_hints(api_types.JobDetails).keys()
     assert (
         JOB_OPTION_VALIDATORS.keys() - {"max_wait_ms"}  # Neither of these jobs can be debounced.
-        == get_type_hints(api_types.ScheduleJob).keys() | get_type_hints(api_types.OnDeadJob).keys()
+        == (get_type_hints(api_types.ScheduleJob).keys() | get_type_hints(api_types.OnDeadJob).keys()) - {WITHOUT}
     )
 
 

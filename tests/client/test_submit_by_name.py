@@ -94,7 +94,8 @@ def test_cli_reports_held_key_and_unknown_task(
     assert output.err == f"job {first.out.strip()} holds the key 'k': nothing was submitted\n"
     assert main(["submit", "elsewhere", "--unchecked"]) == 0
     expected = (
-        "the task 'elsewhere' is not registered here, so options set with @task do not apply, except max_attempts; "
+        "the task 'elsewhere' is not registered here, so some options in @task, such as queue and partition, "
+        "do not apply; "
         "load the task's file with --tasks\n"
     )
     assert capsys.readouterr().err == expected

@@ -25,6 +25,7 @@ from glassraft.jobqueue import ids
 from glassraft.jobqueue.canonical_json import canonical
 from glassraft.jobqueue.commands.job_filters import check_filter
 from glassraft.jobqueue.commands.job_options import (
+    check_declared_options,
     check_job,
     check_job_update,
     check_lease_duration,
@@ -196,11 +197,12 @@ def check_claim_jobs_command(
     *,
     start: bool = False,
     max_attempts: Any = None,
+    options: Any = None,
 ) -> str:
     """Validate and encode a Take command, with which a worker claims up to `count` jobs from `queues`, in order.
 
     Up to `prefetch` extra jobs may follow, as far as one command has room for them. `count` may then be 0. With
-    `start`, the command records the starts of last attempts. `max_attempts` has the numbers that tasks declare.
+    `start`, the command records the starts of last attempts. `max_attempts` and `options` have what tasks declare.
     """
     check_worker_and_queues(worker, queues)
     check_prefetch(prefetch, prefetch_bytes)
@@ -208,15 +210,18 @@ def check_claim_jobs_command(
     int_validator("count", 0 if prefetch else 1, max_jobs)(count)
     check_lease_duration(lease_ms)
     prefetch = min(prefetch, max_jobs - count)
-    declared = None if max_attempts is None else _check_declared_attempts(max_attempts)
-    claim = Claim(worker, list(dict.fromkeys(queues)), count, lease_ms, prefetch, prefetch_bytes, start, declared)
+    claim = Claim(worker, list(dict.fromkeys(queues)), count, lease_ms, prefetch, prefetch_bytes, start)
+    if max_attempts is not None:
+        claim.max_attempts = _check_by_task("max_attempts", max_attempts, "numbers", check_max_attempts)
+    if options is not None:
+        claim.options = _check_by_task("options", options, "objects", check_declared_options)
     return _encode_arguments(claim.to_wire())
 
 
-def _check_declared_attempts(declared: Any) -> Mapping[str, int]:
+def _check_by_task(label: str, declared: Any, kind: str, check: Callable[[Any], Any]) -> Mapping[str, Any]:
     if not isinstance(declared, Mapping):
-        raise BadArgument(f"max_attempts must be an object that maps task names to numbers, not {short_repr(declared)}")
-    return {check_name(task, "task"): check_max_attempts(number) for task, number in declared.items()}
+        raise BadArgument(f"{label} must be an object that maps task names to {kind}, not {short_repr(declared)}")
+    return {check_name(task, "task"): check(value) for task, value in declared.items()}
 
 
 def check_worker_and_queues(worker: Any, queues: Any) -> None:
@@ -253,10 +258,10 @@ def add_chosen_jobs_to_claim_command(take: str, jobs: Sequence[int]) -> str:
 
 
 def check_extend_leases_command(worker: Any, items: Any, lease_ms: Any) -> str:
-    """Validate and encode a command that extends job leases. An item is [id, token, fraction?, note?, attempts?]."""
+    """Validate and encode a command that extends job leases."""
     check_name(worker, "worker")
-    layout = "[id, token, fraction?, note?, max_attempts?]"
-    checked = _check_per_job_argument_lists(items, 2, 5, _check_lease_extension, layout)
+    layout = "[id, token, fraction?, note?, max_attempts?, options?]"
+    checked = _check_per_job_argument_lists(items, 2, 6, _check_lease_extension, layout)
     renewals = [renewal.to_wire() for renewal in checked]
     return _encode_arguments({"items": renewals, "lease_ms": check_lease_duration(lease_ms), "worker": worker})
 
@@ -415,7 +420,8 @@ def _check_lease_extension(item: Sequence[Any]) -> Renewal:
     given = Renewal.from_wire(item)
     progress = _check_progress(given.progress or (None, None))
     max_attempts = None if given.max_attempts is None else check_max_attempts(given.max_attempts)
-    return Renewal(*_check_job_id_and_fencing_token(given.job, given.token), progress, max_attempts)
+    options = None if given.options is None else check_declared_options(given.options)
+    return Renewal(*_check_job_id_and_fencing_token(given.job, given.token), progress, max_attempts, options)
 
 
 def _check_job_completion(item: Sequence[Any], limits: SizeLimits) -> Completion:

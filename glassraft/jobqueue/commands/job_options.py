@@ -219,7 +219,20 @@ ALTERNATIVE_OPTIONS: Final = (("delay", "at"), ("deadline", "start_within"))
 """Pairs of options of which a job can have only one."""
 
 JOB_OPTION_VALIDATORS: Final[Mapping[str, Validator]] = {each.wire_name: each.make_validator() for each in _OPTIONS}
-"""The validator for each job option, by its wire name. An option whose value is None is treated as omitted."""
+"""The validator for each job option, by its wire name."""
+
+OPEN_OPTION_BITS: Final[Mapping[str, int]] = {
+    "timeout_ms": 1,
+    "lease_ms": 2,
+    "backoff": 4,
+    "retention_ms": 8,
+    "on_dead": 16,
+    "unique_for_ms": 32,
+}
+"""The options that matter only after a claim, so that a worker can supply them (machine/jobs/declared_options.py)."""
+
+WITHOUT: Final = "without"
+"""The key under which a validated job lists those options that its submitter set to None. Older nodes ignore it."""
 
 check_lease_duration = JOB_OPTION_VALIDATORS["lease_ms"]
 check_max_attempts = JOB_OPTION_VALIDATORS["max_attempts"]
@@ -248,6 +261,8 @@ def _check_options(item: Any) -> dict[str, Any]:
             checked = JOB_OPTION_VALIDATORS[key](value)
             if checked is not None:
                 job[key] = checked
+        elif key in OPEN_OPTION_BITS and (key != "unique_for_ms" or item.get("key")):
+            job[WITHOUT] = sorted([*job.get(WITHOUT, ()), key])
     if "task" not in job:
         raise BadArgument("a job needs a task")
     if "delay_ms" in job and "at_ms" in job:
@@ -261,6 +276,21 @@ def _check_options(item: Any) -> dict[str, Any]:
     elif "max_wait_ms" in job:
         raise BadArgument('max_wait_ms requires a key and on_conflict="debounce"')
     return job
+
+
+def check_declared_options(options: Any) -> dict[str, Any]:
+    """Validate the options that a worker sends for a task, and return them as a command stores them."""
+    if not isinstance(options, Mapping):
+        raise BadArgument(f"a task's options must be an object, not {short_repr(options)}")
+    reject_unknown_options(options, OPEN_OPTION_BITS, "a worker cannot supply the option")
+    checked = {name: JOB_OPTION_VALIDATORS[name](value) for name, value in options.items()}
+    _check_argument_sizes(checked, DEFAULT_COMMAND_SIZE_LIMITS)
+    return checked
+
+
+def select_open_options(declared: Mapping[str, Any], open_options: int) -> dict[str, Any]:
+    """Return those of a task's declared options whose bits are set in a job's `open_options`."""
+    return {name: value for name, value in declared.items() if open_options & OPEN_OPTION_BITS[name]}
 
 
 def is_debounced(job: Mapping[str, Any]) -> bool:

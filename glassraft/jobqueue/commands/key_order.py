@@ -6,6 +6,8 @@ may order them differently for each request. The checksum is therefore always th
 
 - Before version 4, the leader proposes the sorted form, as older nodes do.
 - From version 4, it keeps the order and adds the sorted form's checksum to the command.
+
+The sorted form also lacks the list of a job's null options, which releases before version 12 do not add.
 """
 
 import json
@@ -13,14 +15,16 @@ import zlib
 from typing import Any
 
 from glassraft.jobqueue.canonical_json import encode_json_without_validation
+from glassraft.jobqueue.commands.job_options import WITHOUT
 
 
 def prepare_for_retries(arguments: str, *, may_keep_order: bool) -> str:
     """Return the validated arguments of a Submit or Update command in the form in which the leader proposes them."""
-    if '\\":' not in arguments:  # No embedded JSON string contains a key.
+    has_embedded_keys = '\\":' in arguments
+    if not has_embedded_keys and f'"{WITHOUT}":' not in arguments:
         return arguments
     fields = json.loads(arguments)
-    if not sort_job_arguments(fields):
+    if not _convert_to_sorted_form(fields):
         return arguments
     sorted_form = encode_json_without_validation(fields)
     if not may_keep_order:
@@ -29,11 +33,12 @@ def prepare_for_retries(arguments: str, *, may_keep_order: bool) -> str:
     return f'{arguments[:-1]},"sorted_checksum":{checksum}}}'
 
 
-def sort_job_arguments(fields: dict[str, Any]) -> bool:
-    """Sort the keys in the arguments of a Submit or Update command's jobs in place. Return True if any moved."""
+def _convert_to_sorted_form(fields: dict[str, Any]) -> bool:
+    """Convert the jobs of a Submit or Update command in place. Return True if any changed."""
     jobs = fields.get("jobs") or fields["items"]
     has_changed = False
     for job in (*jobs, *(each["on_dead"] for each in jobs if "on_dead" in each)):
+        has_changed |= job.pop(WITHOUT, None) is not None
         for part in ("args", "kwargs"):
             text = job.get(part, "")
             if "{" in text:

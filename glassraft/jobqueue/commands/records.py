@@ -35,6 +35,8 @@ class Claim:
     """Whether the claim records the starts of last attempts."""
     max_attempts: Mapping[str, int] | None = None
     """The `max_attempts` that the worker's tasks declare, by task name, for jobs that have none."""
+    options: Mapping[str, Mapping[str, Any]] | None = None
+    """The other options that they declare, by task name, for jobs in which those are open."""
     chosen: Sequence[str] | None = None
     """IDs of jobs whose tasks the worker knows. The leader appends them to the encoded claim; `to_wire` omits them."""
 
@@ -51,6 +53,8 @@ class Claim:
             arguments["start"] = True
         if self.max_attempts:
             arguments["max_attempts"] = self.max_attempts
+        if self.options:
+            arguments["options"] = self.options
         return arguments
 
 
@@ -63,13 +67,17 @@ class Renewal:
     progress: ProgressReport | None = None
     max_attempts: int | None = None
     """The `max_attempts` that the job's task declares, for a job that has none."""
+    options: Mapping[str, Any] | None = None
+    """The other options that it declares, for a job in which those are open."""
 
     @classmethod
     def from_wire(cls, item: Sequence[Any]) -> Self:
-        job, token, fraction, note, max_attempts, *_ = *item, None, None, None
-        return cls(job, token, (fraction, note) if len(item) > 2 else None, max_attempts)
+        job, token, fraction, note, max_attempts, options, *_ = *item, None, None, None, None
+        return cls(job, token, (fraction, note) if len(item) > 2 else None, max_attempts, options)
 
     def to_wire(self) -> list[Any]:
+        if self.options:
+            return [self.job, self.token, *(self.progress or (None, None)), self.max_attempts, self.options]
         if self.max_attempts is not None:
             return [self.job, self.token, *(self.progress or (None, None)), self.max_attempts]
         return [self.job, self.token, *(self.progress or ())]

@@ -320,6 +320,7 @@ CREATE TABLE counts (
 
 VERSION_12_TABLES_SQL: Final = """
 ALTER TABLE jobs ADD COLUMN due_ms INTEGER;
+ALTER TABLE jobs ADD COLUMN open_options INTEGER;
 
 ALTER TABLE keys ADD COLUMN holder_task TEXT;
 ALTER TABLE keys ADD COLUMN holder_partition TEXT;
@@ -351,6 +352,7 @@ CREATE TABLE map_parts (
 ) WITHOUT ROWID;
 """
 """The additions of state machine version 12. `jobs.due_ms` is the time for which a schedule submitted a job.
+jobs/declared_options.py explains `jobs.open_options`.
 The `holder_` columns describe a key's holder once its own rows are deleted (jobs/unique_keys.py).
 """
 
@@ -388,6 +390,14 @@ WRITE_STATEMENTS: Final[Mapping[str, str]] = {
     " key, unique_for_ms, waits_for, delay_ms, linked,"
     " on_dependency, partition, tags, batch, on_dead, trace)"
     " VALUES (?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?)",
+    "plain job v12": "INSERT INTO jobs (id, state, queue, task, priority, submitted_ms, at_ms, max_attempts,"
+    " timeout_ms, lease_ms, backoff_base_ms, backoff_factor, backoff_cap_ms, size, open_options)"
+    " VALUES (?,?,?,?,?,?,?,?,?,?,?,?,?,?,?)",
+    "job v12": "INSERT INTO jobs (id, state, queue, task, priority, submitted_ms, at_ms, max_attempts,"
+    " timeout_ms, lease_ms, backoff_base_ms, backoff_factor, backoff_cap_ms, size, open_options, deadline_ms,"
+    " retention_ms, key, unique_for_ms, waits_for, delay_ms, linked,"
+    " on_dependency, partition, tags, batch, on_dead, trace)"
+    " VALUES (?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?)",
     "job delays": "UPDATE jobs SET backoff_delays = ? WHERE id = ?",
     "tag": "INSERT INTO tags (tag, id) VALUES (?,?)",
     "tag gone": "DELETE FROM tags WHERE tag = ? AND id = ?",
@@ -424,6 +434,12 @@ WRITE_STATEMENTS: Final[Mapping[str, str]] = {
     " lease_cap_ms = NULL, history_n = ? WHERE id = ?",
     "task unknown since": "UPDATE jobs SET unknown_since_ms = ? WHERE id = ?",
     "job max attempts": "UPDATE jobs SET max_attempts = ? WHERE id = ?",
+    "job declared options": "UPDATE jobs SET timeout_ms = coalesce(?, timeout_ms), lease_ms = coalesce(?, lease_ms),"
+    " retention_ms = coalesce(?, retention_ms), unique_for_ms = coalesce(?, unique_for_ms),"
+    " backoff_base_ms = coalesce(?, backoff_base_ms), backoff_factor = coalesce(?, backoff_factor),"
+    " backoff_cap_ms = coalesce(?, backoff_cap_ms), backoff_delays = coalesce(?, backoff_delays),"
+    " on_dead = coalesce(?, on_dead), open_options = ? WHERE id = ?",
+    "job lease cap": "UPDATE jobs SET lease_cap_ms = ? WHERE id = ?",
     "job attempts allowed": "UPDATE jobs SET attempts_allowed = ? WHERE id = ?",
     "job due time": "UPDATE jobs SET due_ms = ? WHERE id = ?",
     "job deadline": "UPDATE jobs SET deadline_ms = ? WHERE id = ?",

@@ -15,7 +15,10 @@ from glassraft.jobqueue.machine.schema import DELETE_JOBS_STATEMENTS, WRITE_STAT
 
 SqlRow = tuple[Any, ...]
 
-BUFFERED_INSERT_STATEMENT_NAMES: Final = ("plain job", "job", "job arguments", "history", "due")
+BUFFERED_INSERT_STATEMENT_NAMES: Final = (
+    *("plain job", "job", "plain job v12", "job v12"),
+    *("job arguments", "history", "due"),
+)
 """The INSERT statements that are buffered. Their order relative to each other does not matter."""
 
 MAX_BUFFERED_ROWS: Final = 1_000
@@ -26,7 +29,7 @@ INSERT_BATCH_SIZES: Final = (64, 8, 1)
 
 GROUPED_UPDATE_STATEMENTS: Final = {
     name: WRITE_STATEMENTS[name].replace("UPDATE", "UPDATE OR ROLLBACK").replace("WHERE id = ?", "WHERE id IN ({})")
-    for name in ("job taken", "job marked", "job max attempts", "job ended")
+    for name in ("job taken", "job marked", "job max attempts", "job declared options", "job ended")
 }
 """Versions of UPDATE statements that give several jobs the same values. `multi_row_insert` explains OR ROLLBACK."""
 

@@ -86,6 +86,7 @@ _INTERNAL_JOB_COLUMNS: Final = (
     "brings_back",
     "size",
     "due_ms",
+    "open_options",
 )
 """Job columns that are omitted from responses, because they are internal or apply only while the job runs."""
 
@@ -107,10 +108,10 @@ _QUERIES_BY_KIND: Final[Mapping[str, tuple[str, ...]]] = {
 CLAIMED_JOBS_SQL: Final = (
     "SELECT id, token, lease_until_ms, task, args, kwargs, checksum, linked, trace, queue, attempt, failures,"
     " coalesce(nullif(attempts_allowed, 0), max_attempts), releases, priority, submitted_ms, timeout_ms, lease_ms,"
-    " deadline_ms, at_ms, taken_ms, started, deadline_ms - max(taken_ms, now_ms), key, tags, due_ms"
+    " deadline_ms, at_ms, taken_ms, started, deadline_ms - max(taken_ms, now_ms), key, tags, due_ms, open_options"
     " FROM jobs LEFT JOIN arguments ON arguments.job = jobs.id JOIN applied ON one = 1 WHERE id IN ({}) ORDER BY id"
 )
-_CLAIMED_JOBS_BEFORE_V12_SQL: Final = CLAIMED_JOBS_SQL.replace("due_ms", "NULL")
+_CLAIMED_JOBS_BEFORE_V12_SQL: Final = CLAIMED_JOBS_SQL.replace("due_ms, open_options", "NULL, NULL")
 _LEASE_GAP_AND_VERSION_SQL: Final = "SELECT lease_gap_ms, machine_version FROM applied WHERE one = 1"
 
 P = ParamSpec("P")
@@ -401,7 +402,7 @@ class QueueReader:
         deadline_ms are null if unset, and trace and due_ms are omitted. The `prefetched` jobs are marked as such.
         A job that became due after its submission has at_ms, and one with a deadline has start_within_ms.
         The flags started and suspect are omitted if false. A suspect job has losses and postponed_ms.
-        max_attempts_from is present only if it is "default".
+        max_attempts_from is present only if it is "default", and open_options only if it has a bit.
         """
         return encode_claimed_jobs(self._connection, tokens, prefetched, self._read_job_dependency_ids)
 
@@ -436,7 +437,7 @@ def encode_claimed_jobs(
         if number not in rows:
             continue
         _, token, until_ms, task, args, kwargs, checksum, linked, trace, queue, *rest = rows[number]
-        *numbers, at_ms, taken_ms, marks, within_ms, key, tags, due_ms = rest
+        *numbers, at_ms, taken_ms, marks, within_ms, key, tags, due_ms, open_options = rest
         if until_ms is None or expected_token not in (token, None):
             continue
         attempt, failures, max_attempts, releases, priority, submitted_ms, timeout_ms, lease_ms, deadline_ms = numbers
@@ -453,6 +454,7 @@ def encode_claimed_jobs(
             suspect_member = '"suspect":true,'
             losses_member, postponed_member = f'"losses":{losses.times},', f'"postponed_ms":{losses.postponed_ms},'
         source_member = '"max_attempts_from":"default",' if max_attempts == attempt_limits.NOT_GIVEN else ""
+        open_member = f'"open_options":{open_options},' if open_options else ""
         at_member = f'"at_ms":{at_ms},' if at_ms > submitted_ms else ""
         due_member = "" if due_ms is None else f'"due_ms":{due_ms},'
         key_member = "" if key is None else f'"key":{quote(key)},'
@@ -462,8 +464,8 @@ def encode_claimed_jobs(
             f'{{"after":{after},"args":{args},{at_member}"attempt":{attempt},"deadline_ms":{_or_null(deadline_ms)},'
             f'{due_member}"failures":{failures},"id":"{ids.format_job_id(number)}",{key_member}"kwargs":{kwargs},'
             f'"lease_ms":{_or_null(lease_ms)},"lease_until_ms":{until_ms + lease_gap_ms},{losses_member}'
-            f'"max_attempts":{attempt_limits.decode(max_attempts)},{source_member}{postponed_member}{prefetched_member}'
-            f'"priority":{priority},"queue":{quote(queue)},'
+            f'"max_attempts":{attempt_limits.decode(max_attempts)},{source_member}{open_member}'
+            f'{postponed_member}{prefetched_member}"priority":{priority},"queue":{quote(queue)},'
             f'"releases":{releases},{within_member}{started_member}"submitted_ms":{submitted_ms},'
             f'{suspect_member}"tags":{tags},"task":{quote(task)},'
             f'"timeout_ms":{_or_null(timeout_ms)},"token":{token}{trace_member}}}'

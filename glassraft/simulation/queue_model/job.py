@@ -16,7 +16,7 @@ class Job:
 
     number: int
     options: Mapping[str, Any]
-    """The job's options as they were submitted."""
+    """The job's options as they were submitted, and those that a worker has supplied."""
     queue: str
     priority: int
     args: str
@@ -141,6 +141,14 @@ class Job:
     def timeout_ms(self) -> int | None:
         """Maximum duration of one attempt, or None if unlimited."""
         return self.options.get("timeout_ms")
+
+    def accept_declared_options(self, declared: Mapping[str, Any]) -> bool:
+        """Add the task's options about which the submitter has said nothing. Return whether there were any."""
+        settled = {*self.options, *self.options.get("without", ())}
+        if self.uniqueness_key is None or self.options.get("on_conflict") == "debounce":
+            settled.add("unique_for_ms")
+        self.options = {**self.options, **{name: declared[name] for name in declared if name not in settled}}
+        return not settled.issuperset(declared)
 
     def set_state(self, state: str, event: str = "") -> None:
         """Change the job's state and append the transition to its bounded history."""

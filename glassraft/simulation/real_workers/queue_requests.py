@@ -73,6 +73,7 @@ class QueueRequests:
             claim.prefetch,
             start=claim.start,
             max_attempts=claim.max_attempts,
+            options=claim.options,
         )
         number, make_command = self._session.make_numbered_request_factory("Take", arguments)
 

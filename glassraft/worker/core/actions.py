@@ -2,9 +2,9 @@
 
 import math
 from collections.abc import Collection, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from enum import Enum, auto
-from typing import Final
+from typing import Any, Final
 
 from glassraft.jobqueue.commands.records import Outcome, Renewal
 from glassraft.worker.core.attempt import Attempt
@@ -40,6 +40,7 @@ class SendClaim(Action):
     start: bool
     completions: Sequence[Outcome]
     max_attempts: Mapping[str, int]
+    options: Mapping[str, Mapping[str, Any]] = field(default_factory=dict)
 
 
 @dataclass

@@ -9,6 +9,7 @@ from collections.abc import Mapping
 from enum import Enum, StrEnum, auto
 from typing import Any, Final
 
+from glassraft.jobqueue.commands.job_options import select_open_options
 from glassraft.jobqueue.commands.records import ProgressReport
 from glassraft.worker.core.settings import PoolKind
 
@@ -94,7 +95,7 @@ class ReleaseReason(StrEnum):
     PREFETCH_EXPIRED = "it was prefetched, and no slot was ready in time"
     CLAIM_IN_DOUBT = "its claim had to be repeated, so its lease may be about to expire"
     OUT_OF_ORDER = "it must not overtake an earlier job that was released"
-    UNRECORDED_MAX_ATTEMPTS = "it was prefetched before the cluster knew a task's max_attempts"
+    UNRECORDED_DECLARATION = "it was prefetched before the cluster knew a task's options"
     WORKER_QUIET = "the worker is quiet"
 
 
@@ -111,6 +112,7 @@ class Attempt:
         long_poll_s: float = 0.0,
         supports_start: bool = False,
         declared_attempts: int | None = None,
+        declared_options: Mapping[str, Any] | None = None,
     ) -> None:
         """Track a claimed job.
 
@@ -118,12 +120,15 @@ class Attempt:
         waited for a job for up to `long_poll_s`.
 
         `supports_start` is the attribute of `ClaimedJobs`: the cluster accepts run times and reports of lost jobs.
-        `declared_attempts` is the task's `max_attempts`, which applies if the job has only the default.
+        `declared_attempts` is the task's `max_attempts`, which applies if the job has only the default. Its
+        `declared_options` apply as far as they are open in the job.
         """
         self.max_attempts_to_record = declared_attempts if job.get("max_attempts_from") == "default" else None
         """The task's `max_attempts`, if the cluster must still give it to the job. The first renewal does that."""
         if self.max_attempts_to_record:
             job = {**job, "max_attempts": self.max_attempts_to_record}
+        self.options_to_record = declared_options and select_open_options(declared_options, job.get("open_options", 0))
+        """The task's other options that the cluster must still give to the job, in the same renewal."""
         self.job = job
         self.state = State.CLAIMED
         self.pool: PoolKind | None = None
@@ -137,6 +142,9 @@ class Attempt:
         self.reported_progress: ProgressReport | None = None
 
         job_lease_s = lease_s if job.get("lease_ms") is None else job["lease_ms"] / 1_000
+        if options := self.options_to_record:
+            self.job = job = {**job, "timeout_ms": options.get("timeout_ms", job["timeout_ms"])}
+            job_lease_s = min(job_lease_s, options.get("lease_ms", math.inf) / 1_000)  # The claim's lease comes first.
         self.renewal_interval_s: float = min(job_lease_s / 3, MAX_LEASE_RENEWAL_INTERVAL_S)
         self.renewed_at = now
         self.is_lease_in_doubt = round_trip_s > long_poll_s + self.renewal_interval_s
@@ -171,13 +179,17 @@ class Attempt:
         return bool(self.job["failures"] + 1 >= self.job["max_attempts"])
 
     @property
+    def has_unrecorded_declaration(self) -> bool:
+        return bool(self.max_attempts_to_record or self.options_to_record)
+
+    @property
     def must_record_start(self) -> bool:
         """Whether the lease must be extended before the task is called.
 
         A last attempt or a suspect job must not run uncounted. After a late claim, another worker may have the job.
-        The cluster needs the task's `max_attempts` to handle the loss of this worker.
+        The cluster needs the task's options to handle the loss of this worker.
         """
-        if self.is_lease_in_doubt or self.max_attempts_to_record:
+        if self.is_lease_in_doubt or self.has_unrecorded_declaration:
             return True
         return (self.is_final_attempt or self.is_suspect) and not self.is_start_recorded
 

@@ -9,7 +9,7 @@ how long ago its jobs were granted, and could die unnoticed while it waits.
 
 import math
 from collections.abc import Mapping, Sequence
-from typing import Final
+from typing import Any, Final
 
 from glassraft.errors import NoQuorum, OutcomeUnknown
 from glassraft.jobqueue.validators import DEFAULT_COMMAND_SIZE_LIMITS
@@ -56,6 +56,8 @@ class Claims:
 
         Listing every task would enlarge each claim's log entry, and an older cluster would reject the claim.
         """
+        self._options: Mapping[str, Mapping[str, Any]] = {}
+        """The same for the tasks' other options."""
         self.is_quiet = False
         """Whether the leader has instructed this worker to stop claiming jobs for now."""
         self._returning: list[Attempt] = []
@@ -108,7 +110,7 @@ class Claims:
         self._carried = self._outbox.pop_held_completions() if start else ()
         completions = [report.outcome for report in self._carried]
         wait_s = 0.0 if is_busy else CLAIM_LONG_POLL_S
-        self.in_flight = SendClaim(count, prefetch, wait_s, start, completions, self._max_attempts)
+        self.in_flight = SendClaim(count, prefetch, wait_s, start, completions, self._max_attempts, self._options)
         self._sent_at = self._step.now
         self.was_idle_at_claim = not is_busy and self.is_worker_idle()
         self._step.emit(self.in_flight)
@@ -160,12 +162,15 @@ class Claims:
                 long_poll_s=self.in_flight.wait_s,
                 supports_start=event.supports_start,
                 declared_attempts=self._settings.max_attempts.get(job["task"]),
+                declared_options=self._settings.options.get(job["task"]),
             )
             for job in event.jobs
         ]
         for attempt in self._latest_claimed:
             if attempt.max_attempts_to_record:
                 self._max_attempts = {**self._max_attempts, attempt.job["task"]: attempt.max_attempts_to_record}
+            if attempt.options_to_record:
+                self._options = {**self._options, attempt.job["task"]: self._settings.options[attempt.job["task"]]}
         self._adapt_max_jobs(self.in_flight.count)
         self.in_flight = None
         self.is_in_doubt = False
@@ -187,6 +192,7 @@ class Claims:
         if not isinstance(event.error, NoQuorum | OutcomeUnknown):
             self._supports_start = False  # A restored cluster may have an older state machine version.
             self._max_attempts = {}
+            self._options = {}
         elif self.in_flight.start:
             self.is_in_doubt = True
         self.in_flight = None

@@ -40,7 +40,7 @@ class Leases:
         records_starts = any(each.state is State.READY for each in attempts)
         self._sent_at = self._step.now
         self._in_flight = {
-            each: Renewal(each.job["id"], each.job["token"], each.progress, each.max_attempts_to_record)
+            each: _build_renewal(each)
             for each in attempts
             if each.needs_lease and (self._step.now >= _due_at(each) or (records_starts and each.must_record_start))
         }
@@ -58,6 +58,11 @@ class Leases:
     def on_failure(self, event: RenewalFailed) -> None:
         self._in_flight = {}
         self._backoff.record_failure("cannot renew leases", event.error)
+
+
+def _build_renewal(attempt: Attempt) -> Renewal:
+    job = attempt.job
+    return Renewal(job["id"], job["token"], attempt.progress, attempt.max_attempts_to_record, attempt.options_to_record)
 
 
 def _due_at(attempt: Attempt) -> float:

@@ -3,7 +3,7 @@
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from enum import StrEnum
-from typing import Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from glassraft.tasks.attempt_outcome import AttemptOutcome
 
@@ -59,5 +59,7 @@ class WorkerSettings:
     """The executor's kinds of processes. A task that is in no pool runs in a thread, which is always ready."""
     max_attempts: Mapping[str, int] = field(default_factory=dict)
     """The `max_attempts` that tasks declare, by task name."""
+    options: Mapping[str, Mapping[str, Any]] = field(default_factory=dict)
+    """The other declared options that a worker can supply, in wire format, by task name."""
     is_burst: bool = False
     """Whether the worker stops once no job is ready."""

@@ -148,8 +148,8 @@ class WorkerCore:
             self._withdraw(attempt, ReleaseReason.NO_READY_SLOT)
         if event.is_quiet:
             self._withdraw_buffer(ReleaseReason.WORKER_QUIET)
-        elif any(attempt.max_attempts_to_record for attempt in self.slots.buffer):  # The next claim records it.
-            self._withdraw_buffer(ReleaseReason.UNRECORDED_MAX_ATTEMPTS)
+        elif any(attempt.has_unrecorded_declaration for attempt in self.slots.buffer):  # The next claim records it.
+            self._withdraw_buffer(ReleaseReason.UNRECORDED_DECLARATION)
 
     def _assign(self, attempt: Attempt) -> None:
         """Give a job its slot, unless its pool has become impaired since the claim was sent."""
@@ -299,6 +299,7 @@ class WorkerCore:
             attempt.is_start_recorded = True
             attempt.is_lease_in_doubt = False
             attempt.max_attempts_to_record = None
+            attempt.options_to_record = None
             self._start(attempt)
         self._leases.send_if_due(self.slots.occupied)
 

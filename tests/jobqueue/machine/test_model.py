@@ -67,7 +67,7 @@ plain_jobs = st.fixed_dictionaries(
         "priority": st.integers(-2, 2),
         "partition": st.sampled_from(["", "ada", "bob", "eve"]),
         "delay_ms": st.sampled_from([0, 1, 1_000, 40_000]),
-        "timeout_ms": st.sampled_from([1_000, 20_000]),
+        "timeout_ms": st.sampled_from([1_000, 20_000, None]),
         "lease_ms": st.sampled_from([1_000, 15_000]),
         "args": st.sampled_from([["x" * 20], ["x" * 45], [1]]),
         "retention_ms": st.just(600_000),
@@ -101,6 +101,17 @@ filters = st.fixed_dictionaries(
     },
 )
 scheduled_jobs = st.builds(lambda job, key: job | key, plain_jobs, keys)
+declarations = st.fixed_dictionaries(
+    {},
+    optional={
+        "timeout_ms": st.just(2_000),
+        "lease_ms": st.sampled_from([2_000, 40_000]),
+        "backoff": st.sampled_from([{"base_ms": 300}, {"delays_ms": [0]}]),
+        "retention_ms": st.just(700_000),
+        "on_dead": st.sampled_from(["t", {"task": "alert", "args": [7]}]),
+        "unique_for_ms": st.just(3_000),
+    },
+)
 partition_rates = st.sampled_from([None, [1, 1_000], [3, 900]])
 leases = st.sampled_from([1_000, 5_000, 30_000])
 times = st.sampled_from([-2_000, 0, 1, 500, 1_000, 5_000, 30_000, 1_800_000])
@@ -211,7 +222,7 @@ class QueueAgainstModel(RuleBasedStateMachine):
     def submit_debounced(self, items: list[dict[str, Any]], claims: bool) -> None:
         self.queue.command("Submit", commands.check_submit_jobs_command(items))
         if claims:
-            self.take(QUEUES, 4, 5_000, "", False, 0, False)
+            self.take(QUEUES, 4, 5_000, "", False, 0, {})
 
     @rule(name=st.sampled_from(BATCHES), count=st.integers(1, 4), delay_ms=st.sampled_from([0, 40_000]))
     def run_map(self, name: str, count: int, delay_ms: int) -> None:
@@ -247,12 +258,14 @@ class QueueAgainstModel(RuleBasedStateMachine):
         session=sessions,
         again=st.booleans(),
         prefetch=st.sampled_from([0, 0, 1, 5]),
-        start=st.booleans(),
+        extras=st.fixed_dictionaries(
+            {"start": st.booleans()}, optional={"options": st.fixed_dictionaries({"t": declarations})}
+        ),
     )
     def take(
-        self, queues: list[str], count: int, lease_ms: int, session: str, again: bool, prefetch: int, start: bool
+        self, queues: list[str], count: int, lease_ms: int, session: str, again: bool, prefetch: int, extras: Any
     ) -> None:
-        arguments = commands.check_claim_jobs_command("w", queues, count, lease_ms, prefetch, start=start)
+        arguments = commands.check_claim_jobs_command("w", queues, count, lease_ms, prefetch, **extras)
         outcome = self.run_in_session("Take", arguments, session, again, 0)
         self.leased += [(id, token) for id, token in (outcome.response or {}).get("jobs", ())]
 
@@ -265,12 +278,11 @@ class QueueAgainstModel(RuleBasedStateMachine):
         self.queue.command("Release", commands.check_release_jobs_command(items))
 
     @precondition(lambda self: self.leased)
-    @rule(data=st.data(), lease_ms=leases)
-    def extend(self, data: st.DataObject, lease_ms: int) -> None:
+    @rule(data=st.data(), lease_ms=leases, options=st.none() | declarations)
+    def extend(self, data: st.DataObject, lease_ms: int, options: dict[str, Any] | None) -> None:
         picked = data.draw(st.lists(st.sampled_from(self.leased), min_size=1, max_size=3))
-        self.queue.command(
-            "Extend", commands.check_extend_leases_command("w", [list(each) for each in picked], lease_ms)
-        )
+        items = [[*each, None, None, None, options] for each in picked]
+        self.queue.command("Extend", commands.check_extend_leases_command("w", items, lease_ms))
 
     @precondition(lambda self: self.leased)
     @rule(

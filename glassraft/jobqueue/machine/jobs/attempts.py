@@ -18,9 +18,10 @@ from itertools import islice
 from typing import Any, Final
 
 from glassraft.jobqueue import ids
+from glassraft.jobqueue.commands.job_options import WITHOUT
 from glassraft.jobqueue.commands.records import Claim, Completion, Failure, Outcome, Renewal
 from glassraft.jobqueue.machine.dispatch import prefetch, queue_partitions, queues
-from glassraft.jobqueue.machine.jobs import attempt_limits, debounce, unique_keys
+from glassraft.jobqueue.machine.jobs import attempt_limits, debounce, declared_options, unique_keys
 from glassraft.jobqueue.machine.jobs.backoff import (
     DEFAULT_BASE_MS,
     DEFAULT_CAP_MS,
@@ -38,6 +39,7 @@ from glassraft.jobqueue.machine.state_machine_versions import (
     STATE_MACHINE_V4,
     STATE_MACHINE_V5,
     STATE_MACHINE_V6,
+    STATE_MACHINE_V12,
 )
 from glassraft.jobqueue.machine.store import Job, Rejection, Store
 from glassraft.jobqueue.payload_checksums import result_checksum
@@ -70,23 +72,27 @@ def claim_jobs(store: Store, arguments: dict[str, Any]) -> dict[str, Any]:
     `start`, the command records the start of each last attempt. A suspect job is left out, because it may have to wait.
 
     `max_attempts` has the numbers that the worker's tasks declare. They decide which attempts are last attempts.
+    `options` has the tasks' other options.
     """
     claim, token = Claim.from_wire(arguments), store.index
     if store.partitions.changes:
         queue_partitions.write_pending_changes(store)
     jobs, extra_jobs = _select_jobs_to_claim(store, claim)
     jobs += extra_jobs
+    if claim.max_attempts:
+        store.write_rows("job max attempts", [(job.max_attempts, job.id) for job in jobs if job.max_attempts < 0])
+    if claim.options:
+        changed = declared_options.apply(store, jobs, claim.options)
+        jobs = [changed.get(job.id, job) for job in jobs]
     rows = []
     for job, n in zip(
         jobs, store.record_job_state_transition(jobs, "taken", RUNNING, token=token, worker=claim.worker), strict=True
     ):
-        cap_ms = None if job.timeout_ms is None else store.job_lease_clock_ms + job.timeout_ms + TIMEOUT_GRACE_MS
+        cap_ms = _lease_cap_ms(store, job)
         until_ms = _lease_expiry_ms(store, job, claim.lease_ms, cap_ms)
         store.record_timer_due_time(until_ms + store.lease_gap_ms)
         rows.append((token, claim.worker, job.attempt + 1, store.now_ms, until_ms, cap_ms, n, job.id))
     store.write_rows("job taken", rows)
-    if claim.max_attempts:
-        store.write_rows("job max attempts", [(job.max_attempts, job.id) for job in jobs if job.max_attempts < 0])
     _mark(store, extra_jobs, PREFETCHED)
     if claim.start:
         _mark(store, [job for job in jobs if job.is_on_last_attempt and not job.is_suspect], START_RECORDED)
@@ -141,6 +147,10 @@ def _trim_jobs_to_response_size(jobs: list[Job]) -> list[Job]:
     return jobs
 
 
+def _lease_cap_ms(store: Store, job: Job) -> int | None:
+    return None if job.timeout_ms is None else store.job_lease_clock_ms + job.timeout_ms + TIMEOUT_GRACE_MS
+
+
 def _lease_expiry_ms(store: Store, job: Job, lease_ms: int, cap_ms: int | None) -> int:
     until_ms = store.job_lease_clock_ms + (job.lease_ms or lease_ms)
     return until_ms if cap_ms is None else min(until_ms, cap_ms)
@@ -150,7 +160,7 @@ def extend_job_leases(store: Store, arguments: dict[str, Any]) -> dict[str, Any]
     """Renew job leases and store the jobs' progress. A lease never shrinks or outlasts the job's time limit.
 
     Each item's response has "lease_until_ms" in cluster time, and "cancel_requested" if the job should stop.
-    An item can also have the `max_attempts` that the job's task declares.
+    An item can also have what the job's task declares. If the job gets options, its lease starts again under them.
     """
     responses = []
     rows = []
@@ -164,6 +174,8 @@ def extend_job_leases(store: Store, arguments: dict[str, Any]) -> dict[str, Any]
             continue
         if (changed := _with_declared_attempts(store, job, renewal.max_attempts)) is not job:
             store.write_rows("job max attempts", [(changed.max_attempts, job.id)])
+        if renewal.options and (updated := declared_options.apply(store, [job], {job.task: renewal.options})):
+            job = jobs[job_id] = _restart_lease(store, updated[job_id], arguments["lease_ms"])
         until_ms = _lease_expiry_ms(store, job, arguments["lease_ms"], job.lease_cap_ms)
         until_ms = max(until_ms, job.lease_until_ms or 0)
         fraction, note = renewal.progress or (None, None)
@@ -175,6 +187,15 @@ def extend_job_leases(store: Store, arguments: dict[str, Any]) -> dict[str, Any]
     store.write_rows("job extended", rows)
     store.invalidate_next_timer_cache()
     return {"jobs": responses}
+
+
+def _restart_lease(store: Store, job: Job, lease_ms: int) -> Job:
+    """Return a job with the lease that a claim would grant now, which may be shorter. The caller writes its expiry."""
+    cap_ms = _earlier_time(job.lease_cap_ms, _lease_cap_ms(store, job))
+    until_ms = _lease_expiry_ms(store, job, lease_ms, cap_ms)
+    store.write_rows("job lease cap", [(cap_ms, job.id)])
+    store.record_timer_due_time(until_ms + store.lease_gap_ms)
+    return job._replace(lease_until_ms=until_ms, lease_cap_ms=cap_ms)
 
 
 def request_cancellation(store: Store, job: Job) -> None:
@@ -499,5 +520,7 @@ def submit_on_dead_callback_job(store: Store, job: Job) -> str:
     item: SubmittedJobSpec = json.loads(job.on_dead)
     task_args = item.get("args", "[]")[1:]
     item["args"] = f'["{ids.format_job_id(job.id)}"' + ("]" if task_args == "]" else f",{task_args}")
+    if store.is_version_at_least(STATE_MACHINE_V12):  # A handler whose task declares itself would die endlessly.
+        item[WITHOUT] = [*item.get(WITHOUT, ()), "on_dead"]
     response = create_jobs(store, [item], store.reserve_id_slot_for_callback_job(), parent=job.id)
     return f"{item['task']} was not submitted: {response.message}" if isinstance(response, Rejection) else ""

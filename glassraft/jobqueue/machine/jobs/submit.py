@@ -13,6 +13,7 @@ from glassraft.jobqueue.canonical_json import canonical
 from glassraft.jobqueue.commands.job_options import DEFAULT_QUEUE, is_debounced
 from glassraft.jobqueue.machine.jobs import debounce
 from glassraft.jobqueue.machine.jobs.attempt_limits import DEFAULT_MAX_ATTEMPTS, NOT_GIVEN
+from glassraft.jobqueue.machine.jobs.declared_options import find_open_options
 from glassraft.jobqueue.machine.jobs.edit_queued_job import JobChanges, apply_changes, change_deadline
 from glassraft.jobqueue.machine.jobs.key_resolution import KeyResolution, find_replaceable_job
 from glassraft.jobqueue.machine.state_machine_versions import STATE_MACHINE_V3, STATE_MACHINE_V10, STATE_MACHINE_V12
@@ -139,7 +140,8 @@ def _insert_jobs(
     """Insert new jobs. `lookup` resolves their dependencies, if any, and `batch_ids` maps batch names to IDs."""
     now_ms = store.now_ms
     writes_full_history = not store.is_version_at_least(STATE_MACHINE_V3)
-    default_attempts = NOT_GIVEN if store.is_version_at_least(STATE_MACHINE_V12) else DEFAULT_MAX_ATTEMPTS
+    accepts_declarations = store.is_version_at_least(STATE_MACHINE_V12)
+    default_attempts = NOT_GIVEN if accepts_declarations else DEFAULT_MAX_ATTEMPTS
     plain_jobs, jobs, payloads, history, due, deadlines, claims = [], [], [], [], [], [], []
     moves: dict[tuple[str, str, str], int] = {}
     links: list[NewJobDependencies] = []
@@ -162,11 +164,13 @@ def _insert_jobs(
         args, kwargs = get("args", "[]"), get("kwargs", "{}")
         move = (queue, item["task"], state)
         moves[move] = moves.get(move, 0) + 1
-        row = (
+        row: tuple[Any, ...] = (
             job, state, queue, item["task"], get("priority", 0), now_ms, max(at_ms, now_ms),
             get("max_attempts", default_attempts), get("timeout_ms"), get("lease_ms"),
             backoff.get("base_ms"), backoff.get("factor"), backoff.get("cap_ms"), len(args) + len(kwargs),
         )  # fmt: skip
+        if accepts_declarations:
+            row += (find_open_options(item),)
         if item.keys() <= FAST_PATH_JOB_OPTIONS:
             plain_jobs.append(row)
         else:
@@ -194,9 +198,9 @@ def _insert_jobs(
         store.counts.record_transition(queue, "submitted", STATE_OF_NONEXISTENT_JOB, state, count)
         store.task_counts.record_transition(task, STATE_OF_NONEXISTENT_JOB, state, count)
         store.task_metrics.get_or_create(task)  # Prometheus misses the first increment of a series that is new.
-    store.write_rows("plain job", plain_jobs)
+    store.write_rows("plain job v12" if accepts_declarations else "plain job", plain_jobs)
     if jobs:
-        store.write_rows("job", jobs)
+        store.write_rows("job v12" if accepts_declarations else "job", jobs)
     store.write_rows("job arguments", payloads)
     if delays:
         store.write_rows("job delays", delays)
