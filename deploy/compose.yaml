@@ -17,19 +17,19 @@ services:
     # Only this service builds the image, because concurrent builds of one tag can fail.
     build: {context: .., dockerfile: deploy/Containerfile}
     hostname: n1
-    command: ["node", "--id", "1", "--new-once"]
+    command: ["node", "--id", "1", "--new-with-peers"]
     ports: ["127.0.0.1:7401:7401"]
     volumes: ["./config.json:/etc/glassraft/config.json:ro", "n1:/data"]
   n2:
     <<: *node
     hostname: n2
-    command: ["node", "--id", "2", "--new-once"]
+    command: ["node", "--id", "2", "--new-with-peers"]
     ports: ["127.0.0.1:7402:7401"]
     volumes: ["./config.json:/etc/glassraft/config.json:ro", "n2:/data"]
   n3:
     <<: *node
     hostname: n3
-    command: ["node", "--id", "3", "--new-once"]
+    command: ["node", "--id", "3", "--new-with-peers"]
     ports: ["127.0.0.1:7403:7401"]
     volumes: ["./config.json:/etc/glassraft/config.json:ro", "n3:/data"]
   worker:

@@ -5,7 +5,7 @@ kind: ConfigMap
 metadata: {name: glassraft, namespace: glassraft}
 data:
   # Changed only to replace a node that has lost its volume.
-  start-option: --new-once
+  start-option: --new-with-peers
   # A pod's /etc/hosts contains its fully qualified name, so a node finds its own address without waiting for DNS.
   config.json: |
     {

@@ -84,6 +84,18 @@ def check_options(config: Config, options: argparse.Namespace) -> None:
         raise ConfigError("--accept-damage needs this node's existing files: omit --new and --join")
 
 
+def reject_only_node_without_files(config: Config, options: argparse.Namespace) -> None:
+    """Raise `ConfigError` if a node has neither files nor peers, because it may have lost the only copy."""
+    is_explicit = options.new is not None or options.join
+    if len(config.nodes) == 1 and not is_explicit and not config.has_run_before(options.id):
+        create = format_command("node --id", options.id, "--config", config.path, "--new")
+        raise ConfigError(
+            f"n{options.id} has no files in {config.folders.data}, and no other node knows whether it has run before. "
+            f"If it is new, start it once by hand ({create}). Otherwise put its files back, or add --from FILE to that "
+            "command to restore a backup"
+        )
+
+
 def check_access(config: Config, options: argparse.Namespace) -> None:
     """Reject an open network address before any file changes. `NodeRepair` checks the final address again."""
     kind: StartKind = "new cluster"
@@ -123,6 +135,9 @@ class Startup:
         check_access(config, options)
         for warning in () if options.supervised else config.warnings:  # cluster.py has already logged them
             log_warning(f"n{options.id}: {warning}")
+        if options.new_with_peers:
+            reject_only_node_without_files(config, options)
+            options.new_once = True
         if options.new_once and not config.has_run_before(options.id):
             options.new = options.new or ""
         check_options(config, options)

@@ -109,7 +109,8 @@ class Host:
     def enter_checkout(self, installed: Path) -> None:
         """Change to a new checkout, in which `pip install .` installs the command `installed`."""
         checkout = self.root / f"checkout-{len(list(self.root.glob('checkout-*')))}"
-        shutil.copytree(ROOT / "deploy", checkout / "deploy")
+        of_release = installed.with_name("deploy")  # An old release does not know the options of today's units.
+        shutil.copytree(of_release if of_release.exists() else ROOT / "deploy", checkout / "deploy")
         (checkout / "installed").symlink_to(installed)
         self.environment["PWD"] = str(checkout)
 

@@ -55,7 +55,7 @@ class OperatedRealCluster(RealCluster):
         return tool.stdout + tool.stderr
 
     def start(self, node: int) -> None:
-        self._start_with(node, "--new-once")  # as the systemd unit does
+        self._start_with(node, "--new-once")  # One command for every start, as in a service.
 
     def leaders(self) -> Mapping[int, Leadership]:
         leaders = {}
