@@ -9,7 +9,7 @@ from glassraft.replica.replica import Replica
 from glassraft.rpc.authorization import AccessPolicy
 from glassraft.rpc.http_get_response_types import HttpGetHandlersByPath, Page
 from glassraft.rpc.xmlrpc_faults import Fault
-from glassraft.service.metrics import access_metric, node_metrics, queue_metrics, task_metrics
+from glassraft.service.metrics import access_metric, node_metrics, queue_metrics, stalled_schedules_metric, task_metrics
 from glassraft.service.prometheus import MEDIA_TYPE, format_metrics
 from glassraft.service.replica_access import ReplicatedQueueBackend, get_busy_slots
 from glassraft.util.suggested_commands import format_command
@@ -91,7 +91,9 @@ class MonitoringPages:
     def _render_queue_metrics(self) -> str:
         with self._backend.queue.open_reader() as reader:
             stats = reader.stats(self._backend.now_ms(), get_busy_slots(self._backend))
-        return format_metrics([*queue_metrics(stats), *task_metrics(self._backend.queue.machine.metrics_by_task())])
+            stalled = stalled_schedules_metric(reader.count_stalled_schedules())
+        tasks = task_metrics(self._backend.queue.machine.metrics_by_task())
+        return format_metrics([*queue_metrics(stats), stalled, *tasks])
 
     def healthz(self) -> Page:
         """Return 200 if the Raft loop is making progress, or 503 if the node needs a restart. Never blocks."""

@@ -138,6 +138,11 @@ def queue_metrics(stats: Mapping[str, Any]) -> Iterator[Metric]:
     yield make_labelled_metric("glassraft_queue_paused", "1 if the queue is paused, otherwise 0.", "queue", paused)
 
 
+def stalled_schedules_metric(count: int) -> Metric:
+    help = "Schedules that lost their latest run and have submitted no job for over an hour."
+    return make_single_sample_metric("glassraft_schedules_stalled", help, count)
+
+
 def task_metrics(tasks: Mapping[str, TaskMetrics]) -> Iterator[Metric]:
     """Yield the outcomes and timings of each task, as applied on this node."""
     attempts = [

@@ -184,8 +184,10 @@ def exercise_schedules(check, queue, clock):
     check(schedules.set, "exact", "report", every=3_600, backoff={"delays": [1]})
     check(schedules.set, "plain", "report", every=60, timeout=None)
     check(schedules.get, "plain")
+    queue.submit("report", key="taken")
+    check(schedules.set, "stalled", "report", every=60, key="taken")
     clock.move(61)
-    eventually(lambda: schedules.get("plain")["history"])
+    eventually(lambda: schedules.get("plain")["history"] and schedules.get("stalled")["history"])
     check(schedules.run, "plain")
     check(queue.take, "w5", count=1_000)
     for schedule in check(schedules.list):

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from glassraft.jobqueue.machine.jobs.task_metrics import TaskMetrics
 from glassraft.replica.cluster_health import HealthWarning
 from glassraft.rpc.method_argument_checking import RpcMethod
-from glassraft.service.metrics import access_metric, node_metrics, queue_metrics, task_metrics
+from glassraft.service.metrics import access_metric, node_metrics, queue_metrics, stalled_schedules_metric, task_metrics
 from glassraft.service.repair_status import RepairStatus
 from glassraft.service.service import NodeService
 from tests.raft.cluster import run_scenario
@@ -65,6 +65,7 @@ def metrics_table() -> Sequence[str]:
     for metric in (
         *node_metrics(replica, "c"),
         *queue_metrics(stats),
+        stalled_schedules_metric(0),
         *task_metrics({"t": TaskMetrics()}),
         *RepairStatus(1).metrics(),
         access_metric(0),

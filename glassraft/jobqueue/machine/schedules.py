@@ -26,6 +26,9 @@ EVENT_SCHEDULE_FIRED: Final = "fired"
 EVENT_SCHEDULED_SUBMIT_SKIPPED: Final = "skipped"
 EVENT_SCHEDULED_SUBMIT_REJECTED: Final = "refused"
 
+SKIPPED_WHILE_PAUSED: Final = "the cluster was paused"
+SKIPPED_AS_MISSED: Final = "it was due too long ago, and catch_up is none"
+
 
 class Schedule(NamedTuple):
     name: str
@@ -136,7 +139,7 @@ def fire_due_schedule(store: Store, arguments: dict[str, Any]) -> dict[str, Any]
     store.invalidate_next_schedule_cache()
     for_ms: int | None = arguments["for_ms"]
     if for_ms is None:
-        reason = "the cluster was paused" if store.cluster.paused else "it was due too long ago, and catch_up is none"
+        reason = SKIPPED_WHILE_PAUSED if store.cluster.paused else SKIPPED_AS_MISSED
         return _record_firing(store, schedule, due_ms, EVENT_SCHEDULED_SUBMIT_SKIPPED, None, reason)
     if "refused" in arguments:
         return _record_firing(store, schedule, due_ms, EVENT_SCHEDULED_SUBMIT_REJECTED, None, arguments["refused"])

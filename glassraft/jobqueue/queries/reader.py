@@ -325,6 +325,10 @@ class QueueReader:
         return schedules.get_schedule(self._connection, name)
 
     @in_read_transaction
+    def count_stalled_schedules(self) -> int:
+        return int(self._connection.execute(schedules.COUNT_STALLED_SQL).fetchone()[0])
+
+    @in_read_transaction
     def get_queue(self, name: str, start: str = "", busy_slots: BusySlots = NO_BUSY_SLOTS) -> dict[str, Any] | None:
         queue = queue_reader.get_queue(self._connection, name, start)
         if queue and (buffered := buffered_jobs.count_by("queue", self._connection, busy_slots)[name]):

@@ -7,17 +7,32 @@ from typing import Any, Final
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.canonical_json import parse
 from glassraft.jobqueue.job_row_lookup import rows_as_dicts
+from glassraft.jobqueue.machine.schedules import SKIPPED_AS_MISSED, SKIPPED_WHILE_PAUSED
 
 PAGE_SIZE: Final = 1_000
 
+STALLED_AFTER_MS: Final = 3_600_000
+"""Time without a job after which a lost run is reported. A frequent schedule may skip some runs for a slow job."""
+
+_STALL_REASON_SQL: Final = f"""(
+    SELECT CASE WHEN
+        event != 'fired'
+        AND due_ms > coalesce((SELECT submitted_ms FROM jobs WHERE id = last_job), 0) + {STALLED_AFTER_MS}
+        AND reason NOT IN ('{SKIPPED_WHILE_PAUSED}', '{SKIPPED_AS_MISSED}')
+    THEN reason END
+    FROM firings WHERE schedule = name AND (event = 'fired' OR due_ms IS NOT NULL) ORDER BY n DESC LIMIT 1
+)"""
+"""Why a stalled schedule lost its latest run, or NULL. A manual run counts only if it submitted a job."""
+
 _COLUMNS: Final = (
     "name, version, every_ms, cron, zone, overlap, catch_up, job, due_ms, last_job,"
-    " (SELECT state FROM jobs WHERE id = last_job) AS last_job_state,"
+    f" (SELECT state FROM jobs WHERE id = last_job) AS last_job_state, {_STALL_REASON_SQL} AS stalled,"
     " (SELECT nullif(count(*), 0) FROM firings WHERE schedule = name AND n > coalesce("
     "(SELECT n FROM firings WHERE schedule = name AND event != 'skipped' ORDER BY n DESC LIMIT 1), 0)) AS skipped"
 )
 LIST_SCHEDULES_SQL: Final = f"SELECT {_COLUMNS} FROM schedules WHERE name > ? ORDER BY name LIMIT ?"
 SCHEDULE_BY_NAME_SQL: Final = f"SELECT {_COLUMNS} FROM schedules WHERE name = ?"
+COUNT_STALLED_SQL: Final = f"SELECT count({_STALL_REASON_SQL}) FROM schedules"
 SCHEDULE_RUN_HISTORY_SQL: Final = (
     "SELECT n, ms, due_ms, event, job, reason, (SELECT state FROM jobs WHERE id = job) AS job_state"
     " FROM firings WHERE schedule = ? ORDER BY n"

@@ -1,0 +1,84 @@
+"""`doctor` and the metrics report a schedule that has stopped submitting jobs, but not one that skips a few runs."""
+
+import json
+from contextlib import closing
+from http.client import HTTPConnection
+
+import pytest
+
+from glassraft import JobQueue
+from glassraft.cli import main
+from glassraft.cli.commands.doctor import check_schedules
+from glassraft.jobqueue.commands import schedule_options
+from tests.support.live_cluster import eventually
+from tests.support.queue_driver import QueueDriver, new_queue
+
+DAY_MS = 86_400_000
+
+
+@pytest.fixture
+def queue():
+    with new_queue() as driver:
+        yield driver
+
+
+def list_reports(queue: QueueDriver) -> list[str]:
+    findings = list(check_schedules(queue.reader.list_schedules()["schedules"]))
+    assert queue.reader.count_stalled_schedules() == len(findings)
+    return [finding.is_so for finding in findings]
+
+
+def run_by_hand(queue: QueueDriver) -> str:
+    return queue.execute("RunSchedule", schedule_options.check_schedule_name("s"))["event"]
+
+
+def test_daily_schedule_is_reported_from_its_first_lost_run_until_it_submits_a_job(queue):
+    queue.set_schedule(every_ms=DAY_MS, due_ms=queue.now_ms)
+    job = queue.fire(next_ms=queue.now_ms + DAY_MS)["job"]
+    assert (run_by_hand(queue), list_reports(queue)) == ("skipped", [])
+    queue.fire()
+    report = f"lost its latest run: the previous job {job} is still ready"
+    assert list_reports(queue) == [report]
+    assert (run_by_hand(queue), list_reports(queue)) == ("skipped", [report])
+    queue.cancel(job)
+    assert (run_by_hand(queue), list_reports(queue)) == ("fired", [])
+
+
+def test_frequent_schedule_is_reported_only_after_an_hour_without_a_job(queue):
+    queue.set_schedule(every_ms=60_000, due_ms=queue.now_ms)
+    for _ in range(61):
+        queue.fire()
+    assert list_reports(queue) == []
+    queue.fire()
+    assert len(list_reports(queue)) == 1
+
+
+def test_run_that_a_full_queue_rejects_is_reported(queue):
+    queue.set_cluster(max_unfinished=1)
+    queue.submit()
+    queue.set_schedule()
+    queue.fire()
+    assert list_reports(queue) == ["lost its latest run: queue 'default' holds 1 unfinished jobs of at most 1"]
+
+
+@pytest.mark.parametrize("is_paused", [False, True])
+def test_run_that_is_skipped_by_catch_up_or_a_pause_is_not_reported(queue, is_paused):
+    queue.set_schedule()
+    queue.set_cluster(paused=int(is_paused))
+    assert (queue.fire(for_ms=None)["event"], list_reports(queue)) == ("skipped", [])
+
+
+@pytest.mark.thorough
+def test_held_key_fails_doctor_and_raises_the_metric(make_cluster, capsys):
+    config = make_cluster(1).config
+    with JobQueue(config.path) as queue:
+        holder = queue.submit("report", key="k")
+        queue.schedules.set("sales", "report", every=1, key="k")
+        eventually(lambda: queue.schedules.get("sales")["history"])
+    assert main(["doctor", "--json", "--config", str(config.path)]) == 1
+    [finding] = [each for each in json.loads(capsys.readouterr().out) if each["about"] == "schedule sales"]
+    assert f"job {holder} holds its key" in finding["is_so"]
+    assert "schedules run sales" in finding["to_do"]
+    with closing(HTTPConnection(config.node(1).host, config.node(1).port, timeout=30)) as connection:
+        connection.request("GET", "/metrics")
+        assert b"\nglassraft_schedules_stalled 1\n" in connection.getresponse().read()
