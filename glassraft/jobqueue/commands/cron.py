@@ -177,12 +177,19 @@ def parse_cron(expression: str) -> Cron:
 
 
 def check_cron(expression: str) -> None:
-    """Raise `BadArgument` if a cron expression is invalid or has a step beyond its field's range, such as 90 minutes.
+    """Raise `BadArgument` if a cron expression is invalid, or does not mean what it appears to.
 
-    `parse_cron` reads such a step as the first value alone, so stored schedules that have one keep working.
+    That is a step beyond its field's range, such as 90 minutes, or a weekday with a week of the month. `parse_cron`
+    reads both as cron(5) does, so stored schedules keep working.
     """
-    parse_cron(expression)
-    for field, text in zip(FIELDS, _split_fields(expression), strict=True):
+    fields = _split_fields(expression)
+    if parse_cron(expression).matches_either_day_field and all(map(_is_one_week, fields[2].split(","))):
+        raise BadArgument(
+            f"cron: {short_repr(expression)} would fire on all of the days {fields[2]}, and also on every {fields[4]}. "
+            "To require both in the first week, write the days as */31,1-7; for another week, write * and let the "
+            "task check the date. To fire on either, list the days with commas"
+        )
+    for field, text in zip(FIELDS, fields, strict=True):
         size = len(range(field.minimum, _max_value_of_wildcard(field) + 1))
         for part in text.split(","):
             step = part.partition("/")[2]
@@ -191,6 +198,11 @@ def check_cron(expression: str) -> None:
                     f"cron: the step in {part!r} exceeds the {size} values of the {field.name} field, "
                     f"so it would act like a step of {size}: use `every` instead of cron for longer intervals"
                 )
+
+
+def _is_one_week(days: str) -> bool:
+    """Return True for a range of seven days of the month, such as 8-14."""
+    return "/" not in days and len(_parse_field(FIELDS[2], days)) == 7
 
 
 def _split_fields(expression: str) -> Sequence[str]:

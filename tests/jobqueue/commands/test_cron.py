@@ -253,6 +253,18 @@ def test_step_larger_than_field_is_rejected_but_still_parsed_if_stored(line: str
     assert parse_cron(line).next_after(0, UTC)
 
 
+@pytest.mark.parametrize("line", ["0 9 1-7 * mon", "0 9 8-14 * 2", "0 9 1-7,15-21 * sat,sun", "0 9 25-31 3,10 sun"])
+def test_weekday_with_a_week_of_the_month_is_rejected_but_still_parsed_if_stored(line: str) -> None:
+    with pytest.raises(BadArgument, match=r"and also on every .* write the days as \*/31,1-7"):
+        check_cron(line)
+    assert parse_cron(line).matches_either_day_field
+
+
+@pytest.mark.parametrize("days", ["1,15 * fri", "1,2,3,4,5,6,7 * mon", "1-31/5 * mon", "1-7 * *", "*/31,1-7 * mon"])
+def test_other_combinations_of_the_day_fields_are_accepted(days: str) -> None:
+    check_cron(f"0 9 {days}")
+
+
 def test_step_equal_to_field_size_matches_only_first_value() -> None:
     check_cron("*/60 */24 * * *")
     assert next_firings("*/60 * * * *", "UTC", "2026-05-10T02:00", 1) == ["05-10 03:00 +0000"]
