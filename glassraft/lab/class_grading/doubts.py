@@ -17,7 +17,7 @@ from glassraft.lab.loading import REFERENCE_PATH, SNAPSHOT_REFERENCE_PATH
 from glassraft.lab.verdict import Failure
 
 WEBSITE_PYTHON: Final = (3, 14)
-"""The version on which a student's file may have passed. Extend the patterns below when it changes."""
+"""The version on which a student's file may have passed. Extend the patterns and names below when it changes."""
 
 UNFINISHED_DOUBT: Final = "Grading did not finish. Grade again with a higher --time-limit or fewer --jobs."
 
@@ -40,9 +40,33 @@ _NEWER_FEATURE_ERROR: Final = re.compile(
     """,
     re.VERBOSE,
 )
-_MISSING_FROM_MODULE: Final = re.compile(
-    r"(?:AttributeError: module|ImportError: cannot import name \S+ from|ModuleNotFoundError: No module named) '(\w+)"
+_MISSING_NAME_ERRORS: Final = (
+    re.compile(r"AttributeError: module '(?P<module>[\w.]+)' has no attribute '(?P<name>\w+)'"),
+    re.compile(r"ImportError: cannot import name '(?P<name>\w+)' from '(?P<module>[\w.]+)'"),
+    re.compile(r"ModuleNotFoundError: No module named '(?P<module>\w+)\.?(?P<name>\w*)"),
 )
+_NEWER_NAMES_BY_MODULE: Final = {
+    "abc": "",
+    "bisect": "",
+    "collections": "",
+    "collections.abc": "Buffer",
+    "copy": "replace",
+    "dataclasses": "",
+    "enum": "EnumDict pickle_by_enum_name pickle_by_global_name",
+    "functools": "Placeholder",
+    "heapq": "heapify_max heappop_max heappush_max heappushpop_max heapreplace_max",
+    "itertools": "batched",
+    "json": "",
+    "logging": "getHandlerByName getHandlerNames logAsyncioTasks",
+    "math": "fma sumprod",
+    "operator": "is_none is_not_none",
+    "statistics": "kde kde_random",
+    "typing": "NoDefault ReadOnly TypeAliasType TypeIs evaluate_forward_ref get_protocol_members is_protocol override",
+}
+"""The public names that Python 3.12 to 3.14 added to the modules that solutions use. Any other name is a typo.
+
+For the rest of the standard library, every missing name is in doubt.
+"""
 _SYSTEM_ERROR: Final = re.compile(r"\w+Error: \[(Errno|WinError) \d+\]")
 
 _REFERENCE_MODULES: Final = {f"glassraft.lab.{path.stem}" for path in (REFERENCE_PATH, SNAPSHOT_REFERENCE_PATH)}
@@ -65,9 +89,16 @@ def doubt_failures(failures: Iterable[Failure]) -> str:
 def _may_need_newer_python(failure: Failure) -> bool:
     if failure.explanation.startswith("SyntaxError"):
         return bool(_NEWER_SYNTAX_ERROR.match(failure.explanation) or _NEWER_SYNTAX.search(failure.line_text))
-    if missing := _MISSING_FROM_MODULE.match(failure.explanation):
-        return missing[1] in sys.stdlib_module_names
+    for error in _MISSING_NAME_ERRORS:
+        if missing := error.match(failure.explanation):
+            return _may_be_newer_name(missing["module"], missing["name"])
     return bool(_NEWER_FEATURE_ERROR.match(failure.explanation))
+
+
+def _may_be_newer_name(module: str, name: str) -> bool:
+    if module in _NEWER_NAMES_BY_MODULE:
+        return name in _NEWER_NAMES_BY_MODULE[module].split()
+    return module.partition(".")[0] in sys.stdlib_module_names
 
 
 def doubt_authorship(source: bytes) -> str:
