@@ -1,11 +1,11 @@
-"""Generator of the tables in docs/events.md: `python -m glassraft.events.docgen docs/events.md`.
+"""Generator of the lists of fields in docs/events.md: `python -m glassraft.events.docgen docs/events.md`.
 
 The text between the two marker comments is generated from records.py, and the rest of the page is written manually.
 A test fails if the page is out of date.
 """
 
 import sys
-from collections.abc import Iterable, Mapping
+from collections.abc import Mapping
 from pathlib import Path
 
 from glassraft.events.declaration import Field
@@ -18,49 +18,38 @@ GENERATED_TEXT_BEGIN_MARKER = (
 GENERATED_TEXT_END_MARKER = "<!-- End of generated text. -->"
 
 
-def render_event_schema_tables() -> str:
-    parts = ["## Common fields", _format_field_table(COMMON_EVENT_FIELDS), "## Events"]
+def render_event_schema() -> str:
+    parts = ["## Common fields", _format_fields(COMMON_EVENT_FIELDS), "## Events"]
     for event in EVENT_TYPES.values():
-        parts += [f"### {event.name}", event.help, _format_field_table(event.fields)]
+        parts += [f"### {event.name}", event.help, _format_fields(event.fields)]
     parts.append("## Message fields")
     parts.append("`send` and `receive` events also have the following fields, depending on their `kind`.")
     for kind, fields in FIELDS_BY_MESSAGE_KIND.items():
-        parts += [f"### {kind}", _format_field_table(fields)]
-    parts += [
-        "## Types",
-        "| Type | Value |\n|---|---|\n"
-        + _format_markdown_rows((f"`{n}`", t.help) for n, t in FIELD_VALIDATORS_BY_TYPE_NAME.items()),
-    ]
+        parts += [f"### {kind}", _format_fields(fields)]
+    types = (f"- `{name}`: {validator.help}" for name, validator in FIELD_VALIDATORS_BY_TYPE_NAME.items())
+    parts += ["## Types", "\n".join(types)]
     return "\n\n".join(parts)
 
 
-def update_event_schema_tables(page: str) -> str:
-    """Return `page` with its tables regenerated. Raise `ValueError` if it lacks the marker comments."""
+def update_event_schema(page: str) -> str:
+    """Return `page` with its lists regenerated. Raise `ValueError` if it lacks the marker comments."""
     before, begin, rest = page.partition(GENERATED_TEXT_BEGIN_MARKER)
     _old, end, after = rest.partition(GENERATED_TEXT_END_MARKER)
     if not begin or not end:
         raise ValueError(
             f"the page has no line {GENERATED_TEXT_BEGIN_MARKER!r} followed by {GENERATED_TEXT_END_MARKER!r}"
         )
-    return (
-        f"{before}{GENERATED_TEXT_BEGIN_MARKER}\n\n{render_event_schema_tables()}\n\n{GENERATED_TEXT_END_MARKER}{after}"
-    )
+    return f"{before}{GENERATED_TEXT_BEGIN_MARKER}\n\n{render_event_schema()}\n\n{GENERATED_TEXT_END_MARKER}{after}"
 
 
-def _format_field_table(fields: Mapping[str, Field]) -> str:
-    if not fields:
-        return "No additional fields."
-    rows = (
-        (f"`{name}`", f"`{field.type}`", field.help + (" (optional)" if field.optional else ""))
+def _format_fields(fields: Mapping[str, Field]) -> str:
+    items = (
+        f"- `{name}` (`{field.type}`{', optional' if field.optional else ''}): {field.help}"
         for name, field in fields.items()
     )
-    return "| Field | Type | Meaning |\n|---|---|---|\n" + _format_markdown_rows(rows)
-
-
-def _format_markdown_rows(rows: Iterable[tuple[str, ...]]) -> str:
-    return "\n".join("| " + " | ".join(row) + " |" for row in rows)
+    return "\n".join(items) or "No additional fields."
 
 
 if __name__ == "__main__":
     target = Path(*sys.argv[1:2] or ["docs/events.md"])
-    target.write_text(update_event_schema_tables(target.read_text(encoding="utf-8")), encoding="utf-8")
+    target.write_text(update_event_schema(target.read_text(encoding="utf-8")), encoding="utf-8")

@@ -1,6 +1,6 @@
 """The declaration of every event type, as a typed record. declaration.py explains the notation.
 
-The validation in types.py and the tables of docs/events.md are derived from these classes and their docstrings.
+The validation in types.py and the lists in docs/events.md are derived from these classes and their docstrings.
 Declare a new event type here before you write it to the log. A field that older releases lack must be optional.
 """
 

@@ -6,7 +6,7 @@ import subprocess
 import pytest
 
 from glassraft.events import EVENT_TYPES, validate_event
-from glassraft.events.docgen import update_event_schema_tables
+from glassraft.events.docgen import update_event_schema
 from glassraft.events.types import (
     COMMON_EVENT_FIELDS,
     FIELD_VALIDATORS_BY_TYPE_NAME,
@@ -23,12 +23,12 @@ VALID_EVENT = {
 
 def test_events_page_is_up_to_date():
     page = (ROOT / "docs" / "events.md").read_text(encoding="utf-8")
-    assert page == update_event_schema_tables(page), "run: python -m glassraft.events.docgen docs/events.md"
+    assert page == update_event_schema(page), "run: python -m glassraft.events.docgen docs/events.md"
 
 
 def test_page_without_table_markers_is_rejected():
     with pytest.raises(ValueError, match="no line"):
-        update_event_schema_tables("# Events\n")
+        update_event_schema("# Events\n")
 
 
 def test_fields_have_known_types_and_do_not_shadow_common_fields():
