@@ -174,6 +174,13 @@ def test_unreadable_solution_has_no_mark_and_a_missing_one_has_0(grade_class):
     }
 
 
+def test_unopened_archive_empties_a_mark_that_it_could_raise(grade_class):
+    files = {"a/my_raft.py": DRAFT, "a/final.tar.gz": "?", "b/my_raft.py": REFERENCE, "b/logs.tar.gz": "?"}
+    rows = grade_class(files)
+    assert (rows["a"]["mark"], "final.tar.gz" in rows["a"]["doubt"]) == ("", True)
+    assert (rows["b"]["mark"], rows["b"]["doubt"]) == ("20.0", "")
+
+
 def test_every_format_has_the_reason_for_an_empty_mark(grade_class, capsys):
     row = grade_class({"a/lab.rar": "?"})["a"]
     [verdict] = parse_csv(Path("lab-results.csv").read_bytes())

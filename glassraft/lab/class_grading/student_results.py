@@ -41,6 +41,8 @@ def grade_student(
     if len(set(marks)) > 1:
         listed = ", ".join(f"{file.name} {mark:g}" for file, mark in zip(work.candidates, marks, strict=True))
         doubts.insert(0, f"Several solutions earn different marks: {listed}. Keep only one.")
+    if work.unopened and max(marks) < scheme.max_mark:
+        doubts.append(f"A better solution may be in {work.unopened[0]}. Unpack or delete it.")
     return results[marks.index(max(marks))]._replace(doubt=" ".join(doubts))
 
 
