@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
 from glassraft.errors import BadArgument
-from glassraft.jobqueue.commands.job_options import JOB_OPTION_VALIDATORS
+from glassraft.jobqueue.commands.job_options import JOB_OPTION_VALIDATORS, WITHOUT
 from glassraft.jobqueue.states import CANCELLED, DEAD
 from glassraft.tasks.job_specs import get_dependencies
 
@@ -45,7 +45,8 @@ def make_submittable(exported: Mapping[str, Any]) -> dict[str, Any]:
     if not after:
         obsolete += ["after", "on_dependency"]
     fields = {**omit_max_attempts_unless_given(exported), "after": after}
-    job = {name: value for name, value in fields.items() if name in JOB_OPTION_VALIDATORS and name not in obsolete}
+    copied = {*JOB_OPTION_VALIDATORS, WITHOUT}.difference(obsolete)
+    job = {name: value for name, value in fields.items() if name in copied}
     backoff = {part: exported[f"backoff_{part}"] for part in _BACKOFF_FIELDS if f"backoff_{part}" in exported}
     if "delays" in backoff:
         backoff = {"delays_ms": json.loads(backoff["delays"])}

@@ -138,7 +138,8 @@ def exercise_jobs(check, queue):
     queue.release_many([(job["id"], job["token"], 0, "", False, False, False, True)])
     check(queue.take, "w3", ["lost"])
 
-    queue.submit("short", queue="complete", timeout=None, lease=None, backoff=None, retention=None, on_dead=None)
+    declined = dict.fromkeys(("timeout", "lease", "backoff", "retention", "on_dead"))
+    check(queue.get, queue.submit("short", queue="complete", **declined))
     check(queue.take, "w3", ["complete"])
 
     dependency = queue.submit("short")

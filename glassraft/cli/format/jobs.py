@@ -138,6 +138,8 @@ def _format_job_field(key: str, value: Any) -> str:
         return format_percentage(value)
     if key == "deleted_dependencies":
         return ", ".join(f"dependency {id} ({outcome.replace('_', ' ')})" for id, outcome in value.items())
+    if key == "without":
+        return ", ".join(name.removesuffix("_ms") for name in value)
     if key == "waits_for":
         return f"{value:,} unfinished"
     return reword_stored_message(value) if key == "error" and value else format_as_text_or_json(value)

@@ -16,8 +16,9 @@ from glassraft.errors import BadArgument
 from glassraft.jobqueue import ids, payload_checksums
 from glassraft.jobqueue.canonical_json import encode_json_without_validation, parse
 from glassraft.jobqueue.commands import job_filters
+from glassraft.jobqueue.commands.job_options import WITHOUT
 from glassraft.jobqueue.job_row_lookup import JOB_STATES_SQL, fetch_job_rows, rows_as_dicts
-from glassraft.jobqueue.machine.jobs import attempt_limits, history
+from glassraft.jobqueue.machine.jobs import attempt_limits, declared_options, history
 from glassraft.jobqueue.machine.jobs.counts import MINUTE_MS, JobRateCounter
 from glassraft.jobqueue.machine.schema import (
     PREFETCHED,
@@ -161,6 +162,8 @@ class QueueReader:
         response = {key: value for key, value in row.items() if value is not None and key not in _INTERNAL_JOB_COLUMNS}
         response["id"] = ids.format_job_id(number)
         response |= attempt_limits.describe(row["max_attempts"])
+        if declined := declared_options.list_declined_options(row):
+            response[WITHOUT] = declined
         if "fraction" in response:
             response["fraction"] /= 1_000
         args, kwargs = payload_checksums.read_arguments(self._connection.execute, number)

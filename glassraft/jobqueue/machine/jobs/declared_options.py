@@ -30,6 +30,15 @@ def find_open_options(item: Mapping[str, Any]) -> int:
     return bits if may_keep_key else bits & ~OPEN_OPTION_BITS["unique_for_ms"]
 
 
+def list_declined_options(row: Mapping[str, Any]) -> list[str]:
+    """Return the options for which a stored job has no value, and will not get one from its task."""
+    if row.get("open_options") is None:
+        return []
+    filled = {"backoff" if name.startswith("backoff_") else name for name, value in row.items() if value is not None}
+    closed = {name for name, bit in OPEN_OPTION_BITS.items() if not row["open_options"] & bit}
+    return sorted(name for name in closed - filled if name != "unique_for_ms" or "key" in filled)
+
+
 def apply(store: Store, jobs: Sequence[Job], options_by_task: Mapping[str, Mapping[str, Any]]) -> dict[int, Job]:
     """Give jobs the open options that their tasks declare, and return the jobs that have changed, by ID."""
     if not store.is_version_at_least(STATE_MACHINE_V12):
