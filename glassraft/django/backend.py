@@ -144,7 +144,7 @@ class Backend(tasks_api.BaseTaskBackend):
                 raise
             raise tasks_api.TaskResultDoesNotExist(result_id) from None
         if job["task"] not in registration.DJANGO_TASKS:
-            discover_tasks()  # The name in a job is never imported, because any client can choose it.
+            discover_tasks(self.alias)  # The name in a job is never imported, because any client can choose it.
         if job["task"] not in registration.DJANGO_TASKS:
             raise tasks_api.TaskResultDoesNotExist(
                 f"job {result_id} runs {job['task']!r}, which is not a Django task of this project: if it should be, "

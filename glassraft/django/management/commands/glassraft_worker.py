@@ -2,6 +2,7 @@
 
 import argparse
 import os
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -37,7 +38,7 @@ class Command(BaseCommand):
             backend = find_backend(options["backend"])
         except ImproperlyConfigured as error:
             raise CommandError(error) from error
-        discover_tasks()
+        discover_tasks(backend.alias)
         connections.close_all()  # Jobs run in other threads or processes, which have their own connections.
         try:
             if not TASKS:
@@ -48,7 +49,7 @@ class Command(BaseCommand):
             options["queues"] = options["queues"] or _all_queues(backend)
             if options["concurrency"] is None:
                 options["concurrency"] = _concurrency_in_config(backend)
-            run_worker(argparse.Namespace(**options), backend.queue, initializer=discover_tasks)
+            run_worker(argparse.Namespace(**options), backend.queue, initializer=partial(discover_tasks, backend.alias))
         except GlassraftError as error:
             raise CommandError(error, returncode=exit_status_for_error(error)) from error
 
