@@ -32,6 +32,8 @@ def clock_jump_rejection_reason(replica: Replica, item: CommandRequest, now: flo
 
 
 def _has_duration(item: CommandRequest) -> bool:
+    if item.op == "Extend":  # The durations among a task's options begin only when its job ends.
+        return False
     arguments = json.loads(item.arguments)
     if item.op == "Release":
         return any(release.delay_ms for release in Release.all_from_command(arguments))

@@ -83,6 +83,10 @@ def completion(*follow_ups):
     return "Complete", commands.check_complete_jobs_command([["c16j00", 1, None, list(follow_ups)]])
 
 
+def renewal(**options):
+    return "Extend", commands.check_extend_leases_command("w", [["c16j00", 1, None, None, None, options]], 30_000)
+
+
 def schedule(**timing):
     return "SetSchedule", schedule_options.check_set_schedule_command("s", {"job": {"task": "t"}, **timing})
 
@@ -100,6 +104,7 @@ def schedule(**timing):
         (submission(kwargs={"delay_ms": 1}, at_ms=1, key="k"), False),
         (("Release", commands.check_release_jobs_command([["c16j00", 1, 0]])), False),
         (completion({"task": "t"}), False),
+        (renewal(unique_for_ms=HOUR_MS, on_dead={"task": "t", "delay_ms": 1}), False),
     ],
 )
 def test_only_commands_with_durations_are_rejected_during_a_very_large_jump(command, is_rejected):
