@@ -14,7 +14,6 @@ from glassraft.client.client import JobQueue
 from glassraft.embedded.clock import ManualClock
 from glassraft.errors import BadArgument, GlassraftError, JobFailed
 from glassraft.jobqueue.canonical_json import parse
-from glassraft.jobqueue.commands.job_options import select_open_options
 from glassraft.jobqueue.commands.records import NON_RETRYABLE_COMPLETION_ERRORS, Renewal
 from glassraft.jobqueue.states import DEAD, READY, SCHEDULED
 from glassraft.jobqueue.validators import HOUR_MS, SECOND_MS
@@ -25,7 +24,7 @@ from glassraft.tasks.attempt_outcome import AttemptOutcome
 from glassraft.tasks.current_job_context import NullWorkerChannel, WorkerChannel
 from glassraft.tasks.job_handle import Progress
 from glassraft.tasks.job_specs import JobSpec, get_declared_attempts
-from glassraft.tasks.options import encode_declared_options
+from glassraft.tasks.options import encode_open_options
 from glassraft.tasks.outcomes import Cancel, Snooze
 
 if TYPE_CHECKING:
@@ -102,7 +101,11 @@ def _claim_next_job(queue: JobQueue) -> ClaimedJob | None:
     [job] = claimed
     task = job["task"]
     attempts = get_declared_attempts([task]).get(task) if "max_attempts_from" in job else None
-    options = select_open_options(encode_declared_options([task]).get(task, {}), job.get("open_options", 0))
+    try:
+        options = encode_open_options(task, job.get("open_options", 0))
+    except BadArgument:
+        queue.release(job["id"], job["token"])
+        raise
     if attempts or options:
         renewal = Renewal(job["id"], job["token"], max_attempts=attempts, options=options)
         queue.extend(INLINE_WORKER_NAME, [renewal.to_wire()], lease=JOB_LEASE_S)

@@ -7,7 +7,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Literal, TypedDict
 
 from glassraft.errors import BadArgument
-from glassraft.jobqueue.commands.job_options import check_job
+from glassraft.jobqueue.commands.job_options import OPEN_OPTION_BITS, check_job
 from glassraft.tasks.job_specs import (
     DEFAULT_JOB_OPTIONS_BY_TASK,
     OPTIONS_REQUIRING_UNIQUE_KEY,
@@ -57,18 +57,22 @@ def check_options(name: str, options: Mapping[str, Any]) -> None:
 
 
 def encode_declared_options(tasks: Iterable[str]) -> Mapping[str, Mapping[str, Any]]:
-    """Return the options that a worker can supply, in wire format, for those of the named tasks that declare any.
+    """Return all options that a worker can supply, in wire format, for those of the named tasks that declare any."""
+    all_bits = sum(OPEN_OPTION_BITS.values())
+    return {task: options for task in tasks if (options := encode_open_options(task, all_bits))}
+
+
+def encode_open_options(task: str, open_options: int) -> Mapping[str, Any]:
+    """Return those of a task's options whose bits are set in `open_options`, in wire format.
 
     Raise `BadArgument` if one has become invalid, as `on_dead` can when its task is registered later.
     """
-    declared = {}
-    for task in tasks:
-        defaults = DEFAULT_JOB_OPTIONS_BY_TASK.get(task, {})
-        options = {name: defaults[name] for name in WIRE_NAME_BY_OPEN_OPTION if defaults.get(name) is not None}
-        if options:
-            try:
-                check_options(task, options)
-            except BadArgument as error:
-                raise BadArgument(f"task {task!r}: {error}") from None
-            declared[task] = job_to_wire(options)
-    return declared
+    defaults = DEFAULT_JOB_OPTIONS_BY_TASK.get(task, {})
+    names = [name for name, wire in WIRE_NAME_BY_OPEN_OPTION.items() if open_options & OPEN_OPTION_BITS[wire]]
+    options = {name: defaults[name] for name in names if defaults.get(name) is not None}
+    if options:
+        try:
+            check_options(task, options)
+        except BadArgument as error:
+            raise BadArgument(f"task {task!r}: {error}") from None
+    return job_to_wire(options)
