@@ -254,6 +254,8 @@ def _check_options(item: Any) -> dict[str, Any]:
     """Validate all options of a job, except for the size of its arguments."""
     if not isinstance(item, Mapping):
         raise BadArgument(f"a job must be an object, not {short_repr(item)}")
+    if WITHOUT in item:  # The job was read from a schedule or from another job's `on_dead`.
+        item = _replace_without_by_nulls(item)
     reject_unknown_options(item, JOB_OPTION_VALIDATORS, "unknown job option")
     job = {}
     for key, value in item.items():
@@ -276,6 +278,13 @@ def _check_options(item: Any) -> dict[str, Any]:
     elif "max_wait_ms" in job:
         raise BadArgument('max_wait_ms requires a key and on_conflict="debounce"')
     return job
+
+
+def _replace_without_by_nulls(item: Mapping[str, Any]) -> Mapping[str, Any]:
+    names = [] if item[WITHOUT] is None else item[WITHOUT]
+    if not isinstance(names, list) or not all(isinstance(name, str) and name in OPEN_OPTION_BITS for name in names):
+        raise BadArgument(f"without must be a list with any of {', '.join(OPEN_OPTION_BITS)}, not {short_repr(names)}")
+    return dict.fromkeys(names) | {name: value for name, value in item.items() if name != WITHOUT}
 
 
 def check_declared_options(options: Any) -> dict[str, Any]:
