@@ -10,6 +10,7 @@ from glassraft import JobQueue
 from glassraft.cli import main
 from glassraft.cli.commands.doctor import check_schedules
 from glassraft.jobqueue.commands import schedule_options
+from glassraft.jobqueue.machine.schedules import MAX_FIRING_HISTORY
 from tests.support.live_cluster import eventually
 from tests.support.queue_driver import QueueDriver, new_queue
 
@@ -53,10 +54,32 @@ def test_frequent_schedule_is_reported_only_after_an_hour_without_a_job(queue):
     assert len(list_reports(queue)) == 1
 
 
-def test_run_that_a_full_queue_rejects_is_reported(queue):
+def test_schedule_whose_last_job_is_deleted_is_reported_only_after_an_hour(queue):
+    queue.set_schedule(job={"task": "t", "key": "k"}, due_ms=queue.now_ms)
+    job = queue.fire()["job"]
+    queue.cancel(job)
+    queue.purge(job)
+    queue.submit(task="t", key="k")
+    assert (queue.fire(next_ms=queue.now_ms + DAY_MS)["event"], list_reports(queue)) == ("skipped", [])
+    queue.fire()
+    assert len(list_reports(queue)) == 1
+
+
+def test_schedule_without_a_job_is_reported_once_its_first_run_has_left_its_history(queue):
+    queue.submit(task="t", key="k")
+    queue.set_schedule(job={"task": "t", "key": "k"})
+    for _ in range(MAX_FIRING_HISTORY):
+        queue.fire()
+    assert list_reports(queue) == []
+    queue.fire()
+    assert len(list_reports(queue)) == 1
+
+
+def test_run_that_a_full_queue_rejects_is_reported_an_hour_after_the_first(queue):
     queue.set_cluster(max_unfinished=1)
     queue.submit()
     queue.set_schedule()
+    assert (queue.fire(next_ms=queue.now_ms + DAY_MS)["event"], list_reports(queue)) == ("refused", [])
     queue.fire()
     assert list_reports(queue) == ["lost its latest run: queue 'default' holds 1 unfinished jobs of at most 1"]
 
@@ -74,7 +97,9 @@ def test_held_key_fails_doctor_and_raises_the_metric(make_cluster, capsys):
     with JobQueue(config.path) as queue:
         holder = queue.submit("report", key="k")
         queue.schedules.set("sales", "report", every=1, key="k")
-        eventually(lambda: queue.schedules.get("sales")["history"])
+        for _ in range(MAX_FIRING_HISTORY):
+            queue.schedules.run("sales")
+        eventually(lambda: "stalled" in queue.schedules.get("sales"))
     assert main(["doctor", "--json", "--config", str(config.path)]) == 1
     [finding] = [each for each in json.loads(capsys.readouterr().out) if each["about"] == "schedule sales"]
     assert f"job {holder} holds its key" in finding["is_so"]

@@ -18,6 +18,7 @@ from glassraft.client.job_claim_api import LeaseRenewals
 from glassraft.client.schedules import Schedules
 from glassraft.client.worker_admin_api import ClaimedJobs, Workers
 from glassraft.jobqueue.commands.job_options import JOB_OPTION_VALIDATORS, WITHOUT
+from glassraft.jobqueue.machine.schedules import MAX_FIRING_HISTORY
 from glassraft.jobqueue.machine.schema import CREATE_TABLES_SQL
 from glassraft.jobqueue.queries.reader import _INTERNAL_JOB_COLUMNS
 from glassraft.jobqueue.states import STATES
@@ -187,8 +188,10 @@ def exercise_schedules(check, queue, clock):
     check(schedules.get, "plain")
     queue.submit("report", key="taken")
     check(schedules.set, "stalled", "report", every=60, key="taken")
+    for _ in range(MAX_FIRING_HISTORY):
+        schedules.run("stalled")
     clock.move(61)
-    eventually(lambda: schedules.get("plain")["history"] and schedules.get("stalled")["history"])
+    eventually(lambda: schedules.get("plain")["history"] and "stalled" in schedules.get("stalled"))
     check(schedules.run, "plain")
     check(queue.take, "w5", count=1_000)
     for schedule in check(schedules.list):

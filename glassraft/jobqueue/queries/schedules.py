@@ -14,10 +14,21 @@ PAGE_SIZE: Final = 1_000
 STALLED_AFTER_MS: Final = 3_600_000
 """Time without a job after which a lost run is reported. A frequent schedule may skip some runs for a slow job."""
 
+_IDLE_SINCE_SQL: Final = """coalesce(
+    (SELECT submitted_ms FROM jobs WHERE id = last_job),
+    (SELECT ms FROM firings WHERE schedule = name AND event = 'fired' ORDER BY n DESC LIMIT 1),
+    (SELECT ms FROM firings WHERE schedule = name AND n = 1),
+    0
+)"""
+"""When a schedule submitted its last job, or else had its first run. It is 0 if the history no longer shows that.
+
+The oldest remaining run would not do, because a frequent schedule's history never spans an hour.
+"""
+
 _STALL_REASON_SQL: Final = f"""(
     SELECT CASE WHEN
         event != 'fired'
-        AND due_ms > coalesce((SELECT submitted_ms FROM jobs WHERE id = last_job), 0) + {STALLED_AFTER_MS}
+        AND due_ms > {_IDLE_SINCE_SQL} + {STALLED_AFTER_MS}
         AND reason NOT IN ('{SKIPPED_WHILE_PAUSED}', '{SKIPPED_AS_MISSED}')
     THEN reason END
     FROM firings WHERE schedule = name AND (event = 'fired' OR due_ms IS NOT NULL) ORDER BY n DESC LIMIT 1
