@@ -10,7 +10,7 @@ from django.core import checks
 
 from glassraft.client.client import JobQueue
 from glassraft.django import deferred, registration, results, tasks_api
-from glassraft.django.clients import client_for
+from glassraft.django.clients import client_for, glassraft_backends
 from glassraft.django.json_values import to_json_value
 from glassraft.django.options import BackendOptions, TaskWithOptions, stored_options, task_name
 from glassraft.django.registration import discover_tasks
@@ -84,10 +84,12 @@ class Backend(tasks_api.BaseTaskBackend):
             "args": [_normalise_argument(name, position, value) for position, value in enumerate(args, 1)],
             "kwargs": {keyword: _normalise_argument(name, keyword, value) for keyword, value in kwargs.items()},
         }
-        # The registered defaults may be another backend's, so None cancels those that do not apply to this call.
-        return dict.fromkeys(TASKS[name].job_options) | merge_shared_options(
-            stored_options(self.settings.options_for(task)), call
-        )
+        # This process or the worker may have registered the task with another backend's options, which None cancels.
+        cancelled = dict.fromkeys(TASKS[name].job_options)
+        for backend in glassraft_backends():
+            if backend.alias != self.alias:
+                cancelled |= dict.fromkeys(stored_options(backend.settings.options_for(task)))
+        return cancelled | merge_shared_options(stored_options(self.settings.options_for(task)), call)
 
     def enqueue(self, task: Any, args: Sequence[Any], kwargs: Mapping[str, Any]) -> Any:
         """Submit a job and return its `TaskResult`, or that of the existing job that holds its `key`.
