@@ -181,6 +181,23 @@ def test_unopened_archive_empties_a_mark_that_it_could_raise(grade_class):
     assert (rows["b"]["mark"], rows["b"]["doubt"]) == ("20.0", "")
 
 
+@pytest.mark.parametrize("container", ["final.ipynb", "final.tar.gz", "final.zip"])
+def test_container_in_a_zip_empties_a_mark_that_it_could_raise(grade_class, container):
+    scripts = {"draft": DRAFT, "skeleton": SKELETON_PATH.read_bytes(), "correct": REFERENCE}
+    zips = {f"{name}/lab.zip": zip_files({"my_raft.py": script, container: "?"}) for name, script in scripts.items()}
+    rows = grade_class(zips)
+    assert {name: row["mark"] for name, row in rows.items()} == {"draft": "", "skeleton": "", "correct": "20.0"}
+    assert container in rows["draft"]["doubt"]
+    assert "unpacked" in rows["skeleton"]["doubt"]
+
+
+@pytest.mark.parametrize("container", ["ada.ipynb", "ada.tar.gz"])
+def test_container_with_the_name_of_a_script_belongs_to_that_student(tmp_path, container):
+    write_files(tmp_path, {"ada.py": DRAFT, container: "?", "ada.king.zip": "?"})
+    [work], others = find_submissions(tmp_path)
+    assert (work.name, work.unopened, others) == ("ada", [container], [tmp_path / "ada.king.zip"])
+
+
 def test_every_format_has_the_reason_for_an_empty_mark(grade_class, capsys):
     row = grade_class({"a/lab.rar": "?"})["a"]
     [verdict] = parse_csv(Path("lab-results.csv").read_bytes())

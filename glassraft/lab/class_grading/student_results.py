@@ -42,7 +42,7 @@ def grade_student(
         listed = ", ".join(f"{file.name} {mark:g}" for file, mark in zip(work.candidates, marks, strict=True))
         doubts.insert(0, f"Several solutions earn different marks: {listed}. Keep only one.")
     if work.unopened and max(marks) < scheme.max_mark:
-        doubts.append(f"A better solution may be in {work.unopened[0]}. Unpack or delete it.")
+        doubts.append(f"A better solution may be in {work.unopened[0]}. Extract what you need, and delete it.")
     return results[marks.index(max(marks))]._replace(doubt=" ".join(doubts))
 
 
