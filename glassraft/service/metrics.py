@@ -139,7 +139,7 @@ def queue_metrics(stats: Mapping[str, Any]) -> Iterator[Metric]:
 
 
 def stalled_schedules_metric(count: int) -> Metric:
-    help = "Schedules that lost their latest run and have submitted no job for over an hour."
+    help = "Schedules that keep losing their runs instead of submitting jobs."
     return make_single_sample_metric("glassraft_schedules_stalled", help, count)
 
 
