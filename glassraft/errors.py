@@ -84,7 +84,7 @@ class NotFinished(GlassraftError):
     """The timeout expired before a job, batch or bulk operation finished. The work is not cancelled.
 
     A wait without a timeout raises it if a backoff blocks the wait, and a `ManualClock` has not moved for five seconds.
-    `CurrentJob.results` raises it if the job was retried manually and a dependency is unfinished.
+    `CurrentJob.results` can raise it if a dependency is unfinished.
     """
 
 
