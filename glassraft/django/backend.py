@@ -10,13 +10,13 @@ from django.core import checks
 
 from glassraft.client.client import JobQueue
 from glassraft.django import deferred, registration, results, tasks_api
-from glassraft.django.clients import client_for, glassraft_backends
+from glassraft.django.clients import client_for
 from glassraft.django.json_values import to_json_value
 from glassraft.django.options import BackendOptions, TaskWithOptions, stored_options, task_name
 from glassraft.django.registration import discover_tasks
 from glassraft.errors import BadArgument
 from glassraft.jobqueue.canonical_json import encode_in_order
-from glassraft.jobqueue.commands.job_options import check_job
+from glassraft.jobqueue.commands.job_options import OPEN_OPTION_BITS, check_job
 from glassraft.jobqueue.ids import is_deferred_id
 from glassraft.jobqueue.validators import SizeLimits, TooLarge
 from glassraft.rpc.xmlrpc_faults import Fault
@@ -84,11 +84,10 @@ class Backend(tasks_api.BaseTaskBackend):
             "args": [_normalise_argument(name, position, value) for position, value in enumerate(args, 1)],
             "kwargs": {keyword: _normalise_argument(name, keyword, value) for keyword, value in kwargs.items()},
         }
-        # This process or the worker may have registered the task with another backend's options, which None cancels.
+        # The registered defaults may be another backend's, so None cancels those that do not apply to this call.
         cancelled = dict.fromkeys(TASKS[name].job_options)
-        for backend in glassraft_backends():
-            if backend.alias != self.alias:
-                cancelled |= dict.fromkeys(stored_options(backend.settings.options_for(task)))
+        if not isinstance(task, TaskWithOptions):  # A worker registers such a task with its own backend's options.
+            cancelled |= {option.removesuffix("_ms"): None for option in OPEN_OPTION_BITS}
         return cancelled | merge_shared_options(stored_options(self.settings.options_for(task)), call)
 
     def enqueue(self, task: Any, args: Sequence[Any], kwargs: Mapping[str, Any]) -> Any:

@@ -19,6 +19,9 @@ ENQUEUE = """
 import django
 
 django.setup()
+from django.conf import settings
+
+settings.TASKS["unused"] = {"BACKEND": "not_installed.Backend"}
 from shop.tasks import declared_elsewhere
 
 print(declared_elsewhere.using(backend="slow").enqueue().id)
