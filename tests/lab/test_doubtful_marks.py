@@ -198,6 +198,13 @@ def test_container_with_the_name_of_a_script_belongs_to_that_student(tmp_path, c
     assert (work.name, work.unopened, others) == ("ada", [container], [tmp_path / "ada.king.zip"])
 
 
+def test_zip_is_searched_like_a_directory(tmp_path):
+    zipped = {"my_raft.py": DRAFT, "my_raft.py~": f"{DRAFT}old = 1", "final.txt": f"{DRAFT}new = 1", "a.md": REFERENCE}
+    write_files(tmp_path, {"a/lab.zip": zip_files(zipped), "a/report.zip": zip_files({"report.pdf": "?"})})
+    [work], _ = find_submissions(tmp_path)
+    assert ([file.name for file in work.candidates], work.unopened) == (["lab.zip/my_raft.py", "lab.zip/final.txt"], [])
+
+
 def test_every_format_has_the_reason_for_an_empty_mark(grade_class, capsys):
     row = grade_class({"a/lab.rar": "?"})["a"]
     [verdict] = parse_csv(Path("lab-results.csv").read_bytes())
