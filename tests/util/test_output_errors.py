@@ -68,7 +68,7 @@ import resource
 ignore_output_errors()
 soft, hard = resource.getrlimit(resource.RLIMIT_FSIZE)
 resource.setrlimit(resource.RLIMIT_FSIZE, (0, hard))
-for _ in range(10_000):
+for _ in range(100_000):  # From Python 3.14, the buffer holds 128 KiB.
     print("while full")
 resource.setrlimit(resource.RLIMIT_FSIZE, (soft, hard))
 print("afterwards")
@@ -77,7 +77,7 @@ print("afterwards")
         assert run(source, *options, stdout=output).returncode == 0
     *earlier, notice, last = filter(None, (tmp_path / "output").read_text().splitlines())
     assert set(earlier) <= {"while full"}
-    lost_bytes = (10_000 - len(earlier)) * len("while full\n")
+    lost_bytes = (100_000 - len(earlier)) * len("while full\n")
     assert notice == f"glassraft: about {lost_bytes:,} bytes of output were lost here: {os.strerror(errno.EFBIG)}"
     assert last == "afterwards"
 
