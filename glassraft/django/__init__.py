@@ -2,7 +2,6 @@
 
 This package is a Django app. It needs the `django` extra, and docs/how-to/django.md describes its use. Reading order:
 
-- tasks_api.py: the names of Django's tasks API, from Django 6 or from its backport.
 - backend.py: `Backend`, which submits jobs and reads their results. options.py holds its settings and job options.
 - registration.py and attempts.py: how a Django task is found and registered, and how a worker runs it.
 - deferred.py: how a submission waits for the caller's transactions. commit_callbacks.py notices every commit,
@@ -20,8 +19,8 @@ from typing import TYPE_CHECKING
 
 from glassraft.util.suggested_commands import format_install_command
 
-if find_spec("django") is None:
-    raise ModuleNotFoundError(f"glassraft.django needs Django: run {format_install_command('django')}", name="django")
+if find_spec("django") is None or find_spec("django.tasks") is None:
+    raise ModuleNotFoundError(f"glassraft.django needs Django 6: run {format_install_command('django')}", name="django")
 
 if TYPE_CHECKING:
     from glassraft.django.backend import Backend

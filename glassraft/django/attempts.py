@@ -7,9 +7,10 @@ from contextlib import suppress
 from traceback import format_exception
 from typing import Any, Final
 
+from django.tasks import TaskContext, TaskResult, TaskResultStatus, signals, task_backends
 from django.utils import timezone
 
-from glassraft.django import results, tasks_api
+from glassraft.django import results
 from glassraft.django.json_values import to_json_value
 from glassraft.django.retry_prediction import will_run_again
 from glassraft.errors import BadArgument, GlassraftError
@@ -27,7 +28,7 @@ class InvalidReturnValue(GiveUp, TypeError):
     """A task returned a value that is not JSON or is too large. A retry would repeat the work and fail again."""
 
 
-class _RunningTaskResult(tasks_api.TaskResult):
+class _RunningTaskResult(TaskResult):
     """The `TaskResult` of a running job, which reads the job's history only if one of its fields is used.
 
     Most jobs therefore cost no extra request, and can start while the cluster elects a leader.
@@ -39,7 +40,7 @@ class _RunningTaskResult(tasks_api.TaskResult):
     def __getattr__(self, name: str) -> Any:
         if name not in _FIELDS_FROM_HISTORY:
             raise AttributeError(f"'TaskResult' object has no attribute {name!r}")
-        stored = results.result_of_job(self.task, tasks_api.task_backends[self.backend].queue.get(self.job_id))
+        stored = results.result_of_job(self.task, task_backends[self.backend].queue.get(self.job_id))
         for each in _FIELDS_FROM_HISTORY:
             try:
                 object.__getattribute__(self, each)
@@ -60,19 +61,19 @@ class Attempt:
         self._job = job
         self._started_at = time.monotonic()
         task = results.task_of_job(task, get_claimed_job(job), alias)
-        self._sender = type(tasks_api.task_backends[alias])
+        self._sender = type(task_backends[alias])
         result_id = results.result_id_of_job(job.id, job.tags)
         self._result = results.new_result(task, result_id, args, kwargs, result_class=_RunningTaskResult)
         self._update(job_id=job.id)
-        self._update(status=tasks_api.TaskResultStatus.RUNNING, last_attempted_at=now, is_first_claim=job.attempt == 1)
+        self._update(status=TaskResultStatus.RUNNING, last_attempted_at=now, is_first_claim=job.attempt == 1)
         for name in _FIELDS_FROM_HISTORY:
             object.__delattr__(self._result, name)
         if job.attempt == 1:
             self._update(started_at=now, errors=[])
-        self.context_arguments = [tasks_api.TaskContext(task_result=self._result)] if task.takes_context else []
+        self.context_arguments = [TaskContext(task_result=self._result)] if task.takes_context else []
 
     def report_start(self) -> None:
-        tasks_api.signals.task_started.send_robust(self._sender, task_result=self._result)
+        signals.task_started.send_robust(self._sender, task_result=self._result)
 
     def report_return(self, value: Any) -> Any:
         """Send `task_finished` for a task that returned `value`, and return the job's result."""
@@ -83,7 +84,7 @@ class Attempt:
             self._check_result_size(encode_payload(value, "result"))  # Django's check allows NaN and any size.
         except (TypeError, ValueError, BadArgument) as error:
             raise InvalidReturnValue(f"the task's return value cannot be stored: {error}") from None
-        self._finish(status=tasks_api.TaskResultStatus.SUCCESSFUL, finished_at=timezone.now(), _return_value=value)
+        self._finish(status=TaskResultStatus.SUCCESSFUL, finished_at=timezone.now(), _return_value=value)
         return value
 
     def report_error(self, error: BaseException, hook_failure: HookFailure | None = None) -> None:
@@ -96,9 +97,9 @@ class Attempt:
                     results.JobError(exception_class_path=path, traceback="".join(format_exception(error)))
                 )
         if will_run_again(self._job, cause, time.monotonic() - self._started_at, hook_failure):
-            self._finish(status=tasks_api.TaskResultStatus.READY)
+            self._finish(status=TaskResultStatus.READY)
         else:  # Django logs FAILED as an error, which it also mails to the admins.
-            self._finish(status=tasks_api.TaskResultStatus.FAILED, finished_at=timezone.now())
+            self._finish(status=TaskResultStatus.FAILED, finished_at=timezone.now())
 
     def _check_result_size(self, encoded: str) -> None:
         """Raise `TooLarge` if the cluster would reject a result. Only a result above the default costs a request."""
@@ -112,7 +113,7 @@ class Attempt:
 
     def _finish(self, **fields: Any) -> None:
         self._update(**fields)
-        tasks_api.signals.task_finished.send_robust(self._sender, task_result=self._result)
+        signals.task_finished.send_robust(self._sender, task_result=self._result)
 
     def _update(self, **fields: Any) -> None:
         for name, value in fields.items():

@@ -7,9 +7,12 @@ from typing import Any
 
 from django.apps import apps
 from django.core import checks
+from django.tasks import signals
+from django.tasks.backends.base import BaseTaskBackend
+from django.tasks.exceptions import InvalidTask, TaskResultDoesNotExist
 
 from glassraft.client.client import JobQueue
-from glassraft.django import deferred, registration, results, tasks_api
+from glassraft.django import deferred, registration, results
 from glassraft.django.clients import client_for
 from glassraft.django.json_values import to_json_value
 from glassraft.django.options import BackendOptions, TaskWithOptions, stored_options, task_name
@@ -27,7 +30,7 @@ from glassraft.tasks.registry import TASKS
 from glassraft.util.multi_value_mappings import LostValues
 
 
-class Backend(tasks_api.BaseTaskBackend):
+class Backend(BaseTaskBackend):
     """A backend for `django.tasks` that stores each task call as a job in a Glassraft cluster.
 
     Example:
@@ -65,7 +68,7 @@ class Backend(tasks_api.BaseTaskBackend):
             check_options(task_name(task), stored_options(options))
             registration.register(task, self)
         except BadArgument as error:
-            raise tasks_api.InvalidTask(f"task {task_name(task)}: {error}") from None
+            raise InvalidTask(f"task {task_name(task)}: {error}") from None
 
     def build_job_spec(self, task: Any, args: Sequence[Any], kwargs: Mapping[str, Any]) -> dict[str, Any]:
         """Check a call of a task, and return its job spec.
@@ -129,7 +132,7 @@ class Backend(tasks_api.BaseTaskBackend):
         else:  # The job may have run already.
             result = results.result_of_job(task, job.refresh())
         if job.how != "existing":
-            tasks_api.signals.task_enqueued.send(type(self), task_result=result)
+            signals.task_enqueued.send(type(self), task_result=result)
         return result
 
     def get_result(self, result_id: str) -> Any:
@@ -143,11 +146,11 @@ class Backend(tasks_api.BaseTaskBackend):
         except (Fault, BadArgument) as error:
             if isinstance(error, Fault) and error.name not in ("not_found", "bad_argument"):
                 raise
-            raise tasks_api.TaskResultDoesNotExist(result_id) from None
+            raise TaskResultDoesNotExist(result_id) from None
         if job["task"] not in registration.DJANGO_TASKS:
             discover_tasks(self.alias)  # The name in a job is never imported, because any client can choose it.
         if job["task"] not in registration.DJANGO_TASKS:
-            raise tasks_api.TaskResultDoesNotExist(
+            raise TaskResultDoesNotExist(
                 f"job {result_id} runs {job['task']!r}, which is not a Django task of this project: if it should be, "
                 "add its module to the backend's TASK_MODULES option"
             )

@@ -12,9 +12,9 @@ from typing import Any, Final
 from weakref import WeakValueDictionary
 
 from django.db import connections
+from django.tasks.exceptions import TaskResultDoesNotExist
 
 from glassraft.client.client import JobQueue
-from glassraft.django import tasks_api
 from glassraft.django.commit import Commit, log_skipped_job
 from glassraft.django.commit_callbacks import make_commit_callback
 from glassraft.django.error_log import log_error
@@ -61,7 +61,7 @@ def submit_spec(queue: JobQueue, spec: Mapping[str, Any], known_job_ids: Mapping
             return dependency
         try:
             return known_job_ids.get(dependency) or find_job_id(queue, dependency)
-        except tasks_api.TaskResultDoesNotExist:
+        except TaskResultDoesNotExist:
             message = f"its dependency, job {dependency}, does not exist: it was not submitted, or was deleted"
             raise Fault.named("not_found", message) from None
 

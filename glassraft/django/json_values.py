@@ -7,7 +7,8 @@ import json
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
-from glassraft.django import tasks_api
+from django.utils.json import normalize_json
+
 from glassraft.util.multi_value_mappings import LostValues, reject_lost_values
 
 _SCALAR_TYPES: Final = frozenset((str, int, float, bool, type(None)))
@@ -23,14 +24,14 @@ def to_json_value(value: Any) -> Any:
         return {to_json_value(key): to_json_value(each) for key, each in value.items()}
     if isinstance(value, Sequence) and not isinstance(value, str | bytes):
         return [to_json_value(each) for each in value]
-    return tasks_api.normalize_json(value)
+    return normalize_json(value)
 
 
 def _reject_colliding_keys(mapping: Mapping[Any, Any]) -> None:
     if set(map(type, mapping)) <= {str}:
         return
     keys = dict.fromkeys(mapping)
-    if len(json.loads(json.dumps(tasks_api.normalize_json(keys)))) < len(keys):
+    if len(json.loads(json.dumps(normalize_json(keys)))) < len(keys):
         raise LostValues(
             'two keys of a dictionary would become the same string, as 1 and "1" do, and only one value would arrive; '
             "use distinct strings as keys"

@@ -6,10 +6,11 @@ from dataclasses import dataclass, field, fields, replace
 from typing import Any, Final, Self
 
 from django.core.exceptions import ImproperlyConfigured
+from django.tasks import Task
+from django.tasks.exceptions import InvalidTask
 
 from glassraft.client.addresses import ClusterLocation
 from glassraft.client.client import DEFAULT_TIMEOUT_S
-from glassraft.django import tasks_api
 from glassraft.errors import BadArgument
 from glassraft.tasks.argument_copies import copy_plain_containers
 from glassraft.tasks.job_specs import OPTIONS_REQUIRING_UNIQUE_KEY, drop_alternatives
@@ -22,11 +23,11 @@ DEFAULT_JOB_OPTIONS: Final = {"max_attempts": 1}
 EXCEPTION_OPTIONS: Final = ("retry_on", "give_up_on")
 """The options that a worker reads from the task's definition. They are not stored with a job."""
 _DJANGO_NAME_BY_OPTION: Final = {"queue": "queue_name", "at": "run_after", "priority": "priority"}
-_DJANGO_FIELDS: Final = frozenset(each.name for each in fields(tasks_api.Task))
+_DJANGO_FIELDS: Final = frozenset(each.name for each in fields(Task))
 
 
 @dataclass(frozen=True, kw_only=True, init=False)
-class TaskWithOptions(tasks_api.Task):
+class TaskWithOptions(Task):
     """A Django task that also has Glassraft's job options, such as `max_attempts`, `timeout` and `key`."""
 
     job_options: Mapping[str, Any] = field(hash=False)
@@ -40,7 +41,7 @@ class TaskWithOptions(tasks_api.Task):
         """Return a copy of the task with other values for Django's attributes or for job options."""
         django_keywords, options = _split_keywords(keywords)
         for name in options.keys() & EXCEPTION_OPTIONS:
-            raise tasks_api.InvalidTask(f"task {task_name(self)}: {name} applies to every job, so pass it to @task")
+            raise InvalidTask(f"task {task_name(self)}: {name} applies to every job, so pass it to @task")
         task: Self = super().using(**django_keywords)
         return replace(task, job_options=_override(self.job_options, options)) if options else task
 
@@ -88,7 +89,7 @@ class BackendOptions:
             BadArgument: An option is one that Django's task has under its own name.
         """
         options = self._merge_options(task)
-        if isinstance(handler := options.get("on_dead"), tasks_api.Task):
+        if isinstance(handler := options.get("on_dead"), Task):
             handler_options = stored_options(self._merge_options(handler))
             options["on_dead"] = Submittable(task_name(handler), handler.func, handler_options)
         return options

@@ -11,11 +11,13 @@ from datetime import UTC, datetime
 from typing import Any, Final
 
 from django.conf import settings
+from django.tasks import TaskResult, TaskResultStatus
+from django.tasks.base import TaskError
+from django.tasks.exceptions import TaskResultDoesNotExist
 from django.utils import timezone
 
 from glassraft.api_types import HistoryEvent, JobDetails
 from glassraft.client.client import JobQueue
-from glassraft.django import tasks_api
 from glassraft.errors import GlassraftError, JobFailed
 from glassraft.jobqueue.ids import is_deferred_id
 from glassraft.jobqueue.states import CANCELLED, DEAD, RUNNING, SUCCEEDED
@@ -23,10 +25,10 @@ from glassraft.tasks.job_handle import Job
 from glassraft.tasks.job_specs import get_dependencies
 
 _STATUS_BY_STATE: Final = {
-    RUNNING: tasks_api.TaskResultStatus.RUNNING,
-    SUCCEEDED: tasks_api.TaskResultStatus.SUCCESSFUL,
-    DEAD: tasks_api.TaskResultStatus.FAILED,
-    CANCELLED: tasks_api.TaskResultStatus.FAILED,
+    RUNNING: TaskResultStatus.RUNNING,
+    SUCCEEDED: TaskResultStatus.SUCCESSFUL,
+    DEAD: TaskResultStatus.FAILED,
+    CANCELLED: TaskResultStatus.FAILED,
 }
 _EXCEPTION_NAME_PATTERN: Final = re.compile(r"^([^\W\d][\w.<>]*)(?::|$)", re.MULTILINE)
 """The class name in an error as Python formats it. Only the indented lines of a `SyntaxError` come before it."""
@@ -55,11 +57,11 @@ def find_job_id(queue: JobQueue, result_id: str) -> str:
         return result_id
     tagged = queue.list(tag=result_id)["jobs"]
     if not tagged:
-        raise tasks_api.TaskResultDoesNotExist(result_id)
+        raise TaskResultDoesNotExist(result_id)
     return tagged[-1]["id"]  # A later job may have copied the tags of this one.
 
 
-class JobError(tasks_api.TaskError):
+class JobError(TaskError):
     """A `TaskError` that never imports the path of its exception class, because the path comes from a job."""
 
     @property
@@ -75,7 +77,7 @@ class JobError(tasks_api.TaskError):
         return JobFailed
 
 
-class EnqueuedTaskResult(tasks_api.TaskResult):
+class EnqueuedTaskResult(TaskResult):
     """The `TaskResult` of a new job, which equals the one that `get_result` returns.
 
     The response to a submission lacks the cluster's time. To save a request, `enqueued_at` is read on first use.
@@ -100,8 +102,8 @@ class EnqueuedTaskResult(tasks_api.TaskResult):
 
     def __eq__(self, other: object) -> bool:
         """Compare all fields but the task, because `get_result` does not restore the job options of `Task.using`."""
-        names = (each.name for each in fields(tasks_api.TaskResult) if each.name != "task")
-        return isinstance(other, tasks_api.TaskResult) and all(getattr(self, n) == getattr(other, n) for n in names)
+        names = (each.name for each in fields(TaskResult) if each.name != "task")
+        return isinstance(other, TaskResult) and all(getattr(self, n) == getattr(other, n) for n in names)
 
 
 def new_result(
@@ -110,12 +112,12 @@ def new_result(
     args: Sequence[Any],
     kwargs: Mapping[str, Any],
     *,
-    result_class: Any = tasks_api.TaskResult,
+    result_class: Any = TaskResult,
     **known: Any,
 ) -> Any:
     """Return the `TaskResult` of a job that has not started, except for the `known` fields."""
     times = dict.fromkeys(("enqueued_at", "started_at", "last_attempted_at", "finished_at"))
-    defaults = {"status": tasks_api.TaskResultStatus.READY, "errors": [], "worker_ids": [], **times}
+    defaults = {"status": TaskResultStatus.READY, "errors": [], "worker_ids": [], **times}
     return result_class(task=task, id=result_id, args=args, kwargs=kwargs, backend=task.backend, **defaults | known)
 
 
@@ -129,7 +131,7 @@ def result_of_job(task: Any, job: JobDetails) -> Any:
         result_id_of_job(job["id"], job.get("tags", ())),
         job["args"],
         job["kwargs"],
-        status=_STATUS_BY_STATE.get(job["state"], tasks_api.TaskResultStatus.READY),
+        status=_STATUS_BY_STATE.get(job["state"], TaskResultStatus.READY),
         enqueued_at=_to_datetime(job["submitted_ms"]),
         started_at=_to_datetime(starts[0]["ms"]) if starts else None,
         last_attempted_at=_to_datetime(starts[-1]["ms"]) if starts else None,

@@ -5,9 +5,9 @@ from functools import partial
 from typing import Any
 
 from django.db import transaction
+from django.tasks import Task
 
 from glassraft.client.client import JobQueue
-from glassraft.django import tasks_api
 from glassraft.django.backend import Backend
 from glassraft.django.commit import Commit
 from glassraft.django.commit_callbacks import make_commit_callback
@@ -37,7 +37,7 @@ def submit_on_commit(task: Any, /, *args: Any, **kwargs: Any) -> None:
         BadArgument: The arguments do not fit the task's signature, or are not JSON-serializable.
         TypeError: An argument of a Django task is not JSON-serializable.
     """
-    if isinstance(task, tasks_api.Task):
+    if isinstance(task, Task):
         queue = None
         if isinstance(backend := task.get_backend(), Backend):
             encode_job_as_json(backend.build_job_spec(task, args, kwargs))

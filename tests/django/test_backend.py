@@ -117,11 +117,8 @@ def test_worker_command_runs_discovered_tasks_and_no_others(address: str, queue:
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize(
-    ("missing", "name"),
-    [(["django"], "glassraft.django"), (["django.tasks", "django_tasks"], "glassraft.django.backend")],
-)
-def test_missing_extra_is_reported_with_the_pip_command(missing: list[str], name: str, tmp_path: Path) -> None:
-    script = f"import sys; sys.modules.update(dict.fromkeys({missing})); import {name}"
+@pytest.mark.parametrize("missing", ["django", "django.tasks"])
+def test_missing_extra_is_reported_with_the_pip_command(missing: str, tmp_path: Path) -> None:
+    script = f"import sys; sys.modules[{missing!r}] = None; import glassraft.django"
     process = run([sys.executable, "-c", script], tmp_path, project_environment())
-    assert process.stderr.endswith('run pip install "django>=5.2" "django-tasks>=0.12"\n')
+    assert process.stderr.endswith('run pip install "django>=6.1"\n')

@@ -1,11 +1,8 @@
 """The work that follows an order. A job can run more than once, so each task is idempotent."""
 
-from shop.models import Invoice, Order
+from django.tasks import task
 
-try:
-    from django.tasks import task
-except ImportError:  # Django 5.2
-    from django_tasks import task
+from shop.models import Invoice, Order
 
 TAX_PERCENT = 20
 

@@ -10,7 +10,7 @@ from datetime import datetime, timedelta
 from functools import partial
 from io import StringIO
 from pathlib import Path
-from unittest import mock, skipIf
+from unittest import mock
 
 import django
 import pytest
@@ -18,6 +18,8 @@ from django.core import checks
 from django.core.management import CommandError, call_command
 from django.db import transaction
 from django.http import QueryDict
+from django.tasks import signals, task_backends
+from django.tasks.exceptions import InvalidTask, TaskResultDoesNotExist
 from django.test import TestCase, override_settings
 from django.utils import timezone
 from shop import tasks
@@ -25,7 +27,6 @@ from shop.models import Order
 
 from glassraft import BadArgument, JobFailed, JobQueue, NoQuorum, Worker, around_job, before_job, remove_hook, using
 from glassraft.django import get_queue, submit_on_commit
-from glassraft.django.tasks_api import InvalidTask, TaskResultDoesNotExist, signals, task_backends
 from glassraft.tasks.registry import TASKS
 from glassraft.testing import ManualClock, assert_submitted, drain
 
@@ -270,7 +271,7 @@ class Options(QueueTestCase):
         problems = {"max_retries": "unknown job option", "queue": "queue_name", "at": "run_after", "timeout": "timeout"}
         for name, message in problems.items():
             with pytest.raises(InvalidTask, match=f"undecorated: .*{message}"):
-                tasks.task_with_job_options(**{name: "x"})(undecorated)
+                tasks.task(**{name: "x"})(undecorated)
         with pytest.raises(InvalidTask, match="pass it to @task"):
             tasks.add.using(retry_on=OSError)
 
@@ -294,7 +295,6 @@ class Options(QueueTestCase):
         assert TASKS["shop.tasks.succeed_second_time"].call == "shop.tasks.succeed_second_time()"
         assert {tasks.add, tasks.add.using(), tasks.add.using(key="k")} == {tasks.add, tasks.add.using(key="k")}
 
-    @skipIf(django.VERSION < (6, 1), "tasks can be pickled since Django 6.1")
     def test_task_can_be_pickled(self):
         assert pickle.loads(pickle.dumps(tasks.add.using(key="k"))) == tasks.add.using(key="k")
 

@@ -6,19 +6,19 @@ from contextlib import contextmanager, nullcontext, redirect_stderr, suppress
 from io import StringIO
 from unittest import mock
 
-import django
 import pytest
 from asgiref.sync import async_to_sync
 from backend_cases import backend_with
 from django.core import mail
 from django.db import connection, transaction
+from django.tasks import signals, task_backends
+from django.tasks.exceptions import TaskResultDoesNotExist
 from django.test import TestCase, TransactionTestCase, override_settings
 from shop import tasks
 from shop.models import Order
 
 from glassraft import BadArgument, Fault, JobQueue, NoQuorum, OutcomeUnknown
 from glassraft.django import deferred, get_job, submit_on_commit
-from glassraft.django.tasks_api import TaskResultDoesNotExist, signals, task_backends
 from glassraft.testing import drain, drain_async, isolated_queue
 
 ON_COMMIT = override_settings(TASKS=backend_with(ENQUEUE_ON_COMMIT=True))
@@ -233,7 +233,7 @@ class Reports(WithQueue, TransactionTestCase):
             tasks.add.enqueue(1, 1)
         return stderr.getvalue()
 
-    @override_settings(ADMINS=[("Ada", "ada@example.org")] if django.VERSION < (6,) else ["ada@example.org"])
+    @override_settings(ADMINS=["ada@example.org"])
     def test_default_logging_prints_and_mails_a_loss(self):
         assert self.lose_job(NoQuorum("no leader")).count("shop.tasks.add") == 1
         [message] = mail.outbox

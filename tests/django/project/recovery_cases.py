@@ -8,11 +8,11 @@ from unittest import mock
 
 from backend_cases import backend_with
 from django.db import transaction
+from django.tasks import task
 from django.test import TransactionTestCase, override_settings
 
 import glassraft
 from glassraft import JobQueue, NoQuorum
-from glassraft.django.tasks_api import task
 from glassraft.testing import drain, isolated_queue
 
 PAGE = (Path(glassraft.__file__).parents[1] / "docs/how-to/django.md").read_text("utf-8")

@@ -2,7 +2,6 @@
 
 import json
 import os
-from importlib.util import find_spec
 
 SECRET_KEY = "only for tests"
 USE_TZ = True
@@ -38,7 +37,5 @@ TASKS = {
             "TASK_MODULES": ["shop.reports"],
         },
     },
-    "other": {
-        "BACKEND": f"{'django.tasks' if find_spec('django.tasks') else 'django_tasks'}.backends.dummy.DummyBackend"
-    },
+    "other": {"BACKEND": "django.tasks.backends.dummy.DummyBackend"},
 }

@@ -1,6 +1,6 @@
 """A task module that is found only because the settings list it."""
 
-from glassraft.django.tasks_api import task
+from django.tasks import task
 
 
 @task

@@ -5,21 +5,11 @@ import functools
 import json
 import threading
 
-import django
 from django.http import QueryDict
+from django.tasks import task
 
 import glassraft
-from glassraft.django.options import TaskWithOptions
-from glassraft.django.tasks_api import task
 from shop.models import Order
-
-
-def task_with_job_options(**options):
-    """Return `task(...)`, or its equivalent in Django 6.0, whose decorator rejects a backend's own keywords."""
-    if django.VERSION[:2] == (6, 0):
-        defaults = {"priority": 0, "backend": "default", "queue_name": "default", "run_after": None}
-        return lambda function: TaskWithOptions(func=function, **defaults, **options)
-    return task(**options)
 
 
 @task
@@ -33,7 +23,7 @@ async def echo_async(value):
     return (value,)
 
 
-@task_with_job_options(takes_context=True, max_attempts=3)
+@task(takes_context=True, max_attempts=3)
 def succeed_second_time(context):
     if context.attempt == 1:
         raise ValueError("not yet")
@@ -56,12 +46,12 @@ def fail_by_name(name):
     }[name]()
 
 
-@task_with_job_options(max_attempts=3, give_up_on=KeyError)
+@task(max_attempts=3, give_up_on=KeyError)
 def give_up():
     raise KeyError("for good")
 
 
-@task_with_job_options(max_attempts=3)
+@task(max_attempts=3)
 def return_by_name(name):
     return {
         "model": Order(),
@@ -84,7 +74,7 @@ def describe_own_result(context):
     return [context.task_result.id, context.task_result.enqueued_at is not None]
 
 
-@task_with_job_options(max_attempts=3)
+@task(max_attempts=3)
 def raise_group(name):
     error = {"snooze": glassraft.Snooze(60), "give up": glassraft.GiveUp("for good")}[name]
     raise ExceptionGroup("requests", [error])
@@ -95,17 +85,17 @@ def read_cents(order_id):
     return Order.objects.get(pk=order_id).cents
 
 
-@task_with_job_options(max_attempts=3)
+@task(max_attempts=3)
 def cancel_itself():
     raise glassraft.Cancel("not needed")
 
 
-@task_with_job_options(timeout=1)
+@task(timeout=1)
 def hang():
     threading.Event().wait()
 
 
-@task_with_job_options(timeout=1, max_attempts=2, retry_on=glassraft.JobTimedOut, backoff={"delays": [3_600]})
+@task(timeout=1, max_attempts=2, retry_on=glassraft.JobTimedOut, backoff={"delays": [3_600]})
 async def hang_async():
     await asyncio.Event().wait()
 
