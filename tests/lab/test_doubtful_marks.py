@@ -2,7 +2,6 @@
 
 import io
 import json
-import sys
 import zipfile
 from pathlib import Path
 from xml.etree import ElementTree
@@ -11,7 +10,7 @@ import pytest
 
 from glassraft.lab import cli
 from glassraft.lab.checks import complete_failure, explain_error, explain_unfinished
-from glassraft.lab.class_grading.doubts import WEBSITE_PYTHON, doubt_authorship, doubt_failures
+from glassraft.lab.class_grading.doubts import doubt_authorship, doubt_failures
 from glassraft.lab.class_grading.partial_credit import list_known_outcomes
 from glassraft.lab.class_grading.submissions import MAX_SOURCE_BYTES, find_submissions
 from glassraft.lab.errors import StudentError
@@ -78,9 +77,8 @@ def find_doubt(code):
         "(1).is_integer()",
     ],
 )
-def test_code_of_a_newer_python_works_or_is_in_doubt(code):
-    doubt = find_doubt(code)
-    assert doubt is None or (sys.version_info < WEBSITE_PYTHON and "Grade again with Python 3.14" in doubt)
+def test_code_that_the_website_accepts_loads(code):
+    assert find_doubt(code) is None
 
 
 @pytest.mark.parametrize(
@@ -232,9 +230,9 @@ def test_marks_in_doubt_are_empty_unless_they_are_forced(grade_class):
 
 
 @pytest.mark.thorough
-def test_newer_function_in_a_handler_gets_the_full_mark_or_none(grade_class):
+def test_newer_function_in_a_handler_gets_the_full_mark(grade_class):
     source = REFERENCE.replace("self.votes = {self.id}", "self.votes = set(map(max, [self.id], [0], strict=True))")
-    assert grade_class({"a.py": source})["a"]["mark"] == ("" if sys.version_info < WEBSITE_PYTHON else "20.0")
+    assert grade_class({"a.py": source})["a"]["mark"] == "20.0"
 
 
 def test_unfinished_grading_keeps_the_checks_that_passed_but_not_some_of_the_seeds():

@@ -88,11 +88,6 @@ def test_error_is_that_of_the_file_as_written_and_the_file_prints_once():
     assert printed == ["loading\n"]
 
 
-@pytest.mark.skipif(sys.version_info >= (3, 14), reason="this Python allows no assignment in an annotation")
-def test_error_is_kept_if_an_annotation_has_an_assignment():
-    assert read_error("x: (y := int) = 1\n1 / 0") == (2, "ZeroDivisionError: division by zero")
-
-
 @pytest.mark.parametrize(
     "code",
     [
