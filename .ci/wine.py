@@ -33,6 +33,9 @@ from tests.support.requirements import REQUIRE_ALL_ENV_VAR  # noqa: E402
 from tests.support.terminal_program import run_on_terminal  # noqa: E402
 
 PROGRAMS = ("wine", "wineserver", "micromamba", "Xvfb", "xdotool")
+PYTHON_VERSION = "3.14"
+"""The newest version for Windows that micromamba finds on conda-forge."""
+
 PACKAGES = ("pytest", "pytest-timeout", "pytest-xdist", "hypothesis", "matplotlib", "rich", "colorama", "tzdata")
 USER_NAME = "Álvaro Núñez"
 """The name is in the paths of the checkout and of temporary files. Code page 1252 cannot decode the UTF-8 of "Á"."""
@@ -70,13 +73,13 @@ def windows_path(path: Path) -> str:
 
 def install_python(directory: Path) -> None:
     options = ["--yes", "--quiet", "--platform", "win-64", "--override-channels", "--channel", "conda-forge"]
-    subprocess.run(["micromamba", "create", *options, "--prefix", directory, "python=3.11"], check=True)
+    subprocess.run(["micromamba", "create", *options, "--prefix", directory, f"python={PYTHON_VERSION}"], check=True)
     # pip would evaluate a pin's condition for the host's Python, so those pins are left out.
     pins = [line for line in (ROOT / CONSTRAINTS).read_text(encoding="utf-8").splitlines() if ";" not in line]
     constraints = directory / "constraints.txt"
     constraints.write_text("\n".join(pins), encoding="utf-8")
     site_packages = directory / "Lib" / "site-packages"
-    options = ["--quiet", "--platform", "win_amd64", "--python-version", "3.11", "--only-binary", ":all:"]
+    options = ["--quiet", "--platform", "win_amd64", "--python-version", PYTHON_VERSION, "--only-binary", ":all:"]
     options += ["--no-compile", "--constraint", constraints, "--target", site_packages]
     subprocess.run([sys.executable, "-m", "pip", "install", *options, *PACKAGES], check=True)
     shutil.copy(ROOT / ".ci" / "wine_sockets.py", site_packages)

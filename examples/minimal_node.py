@@ -50,7 +50,7 @@ class JobQueue:
 
     def apply(self, index: int, command: list[str]) -> object:
         """Execute the command at a log index and return its result. A job's ID is the index of its submission."""
-        match command:  # A syntax error here means that Python is too old. Use 3.11 or newer.
+        match command:  # A syntax error here means that Python is too old. Use 3.15 or newer.
             case ["submit", text]:
                 self.jobs[str(index)] = text
                 return index

@@ -54,13 +54,14 @@ def test_every_requirement_has_a_locked_version(file: str) -> None:
     assert set(runner.read_package_names(file)) <= set(runner.read_package_names(runner.CONSTRAINTS))
 
 
-def test_workflow_and_lock_cover_the_oldest_and_the_newest_python() -> None:
-    oldest, *_, newest = re.findall(r"Python :: (3\.\d+)", (ROOT / "pyproject.toml").read_text("utf-8"))
-    assert f'python: ["{oldest}", "{newest}"]' in (ROOT / ".github/workflows/tests.yml").read_text("utf-8")
-    assert newest == "{}.{}".format(*runner.NEWEST_LOCKED_PYTHON)
+def test_package_lock_and_images_have_the_same_python() -> None:
+    version = (ROOT / ".python-version").read_text("utf-8").strip()
+    assert f'requires-python = ">={version}"' in (ROOT / "pyproject.toml").read_text("utf-8")
+    assert version == "{}.{}".format(*runner.NEWEST_LOCKED_PYTHON)
+    for file in (".github/workflows/tests.yml", "deploy/Containerfile"):
+        assert re.findall(r"python:(3\.\d+)", (ROOT / file).read_text("utf-8")) == [version]
 
 
-@pytest.mark.skipif(sys.platform == "win32", reason="Windows has no root")
 def test_newest_python_runs_without_root_and_returns_the_exit_status() -> None:
     command = ["sh", "-c", 'test "$(id -u)" != 0 && touch "$PWD/file" && exit 7']
     with tempfile.TemporaryDirectory(dir="/tmp") as home:  # Only its owner can reach `tmp_path`.

@@ -20,7 +20,6 @@ jobs:
       fail-fast: false
       matrix:
         system: [ubuntu-latest, macos-latest, windows-latest]
-        python: ["3.11", "3.15"]
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v5
@@ -28,19 +27,15 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-python@v6
         with:
-          python-version: ${{ matrix.python }}
+          python-version-file: .python-version
       - run: python -m tests
 
   tests:
     runs-on: ubuntu-latest
     # On Debian and as root, .ci/run installs the programs that the tests need. `--init` reaps the processes that they kill.
     container:
-      image: python:${{ matrix.python }}-bookworm
+      image: python:3.15-bookworm
       options: --init --shm-size 1g
-    strategy:
-      fail-fast: false
-      matrix:
-        python: ["3.11", "3.13"]
     timeout-minutes: 90
     steps:
       - uses: actions/checkout@v5
@@ -49,7 +44,10 @@ jobs:
           fetch-depth: 0 # Some tests run the code of earlier releases.
       - name: Let Git read a checkout that another user owns
         run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - uses: mamba-org/setup-micromamba@v3 # .ci/run installs the newest Python and Python for Windows with it.
+      - uses: actions/setup-node@v5
+        with:
+          node-version: "26"
+      - uses: mamba-org/setup-micromamba@v3 # .ci/run installs Pythons for an ordinary user and for Windows with it.
         with:
           init-shell: none
       - run: .ci/run

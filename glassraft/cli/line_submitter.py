@@ -46,7 +46,7 @@ class LineSubmitter:
 
     def _send(self, lines: Sequence[JobLine], jobs: Sequence[str]) -> str:
         """Submit one command. Return the message of a rejection that concerns only some exported jobs, or else ""."""
-        payloads = list(map(self._resolve_dependencies, lines, jobs))
+        payloads = list(map(self._resolve_dependencies, lines, jobs, strict=False))
         try:
             self.ids += self.journal.record_and_submit_jobs(self.queue, jobs, payloads)
         except Fault as fault:

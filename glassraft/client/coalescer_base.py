@@ -144,7 +144,7 @@ class RequestCoalescer(ABC, Generic[RequestPayload, Response]):
     def _send_combined(self, sender: _PendingRequest[RequestPayload, Response]) -> None:
         """Send the queued requests in one call, and store each response or error in its request."""
         requests: Sequence[_PendingRequest[RequestPayload, Response]] = [sender]
-        started = time.perf_counter()  # On Windows before Python 3.13, `monotonic` is coarser than a round trip.
+        started = time.perf_counter()
         error: GlassraftError | None = OutcomeUnknown(
             "the outcome is unknown: the thread that was sending this request with its own was interrupted"
         )

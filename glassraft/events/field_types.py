@@ -78,7 +78,9 @@ def build_type_check(annotation: Any) -> TypeCheck:
         return _is_repair
     if origin is tuple or hasattr(annotation, "_fields"):
         columns = [build_type_check(each) for each in arguments or annotation.__annotations__.values()]
-        return lambda row: type(row) is list and len(row) == len(columns) and all(map(operator.call, columns, row))
+        return lambda row: (
+            type(row) is list and len(row) == len(columns) and all(map(operator.call, columns, row, strict=True))
+        )
     if origin in (Sequence, Collection):
         is_item = build_type_check(*arguments)
         return lambda items: type(items) is list and all(map(is_item, items))

@@ -134,7 +134,7 @@ def _parse_iso_format(text: str) -> datetime:
 
 
 def _add_seconds_before_fractions(text: str) -> str:
-    """Rewrite a time such as 18.45 as 18:00:00.45. Python 3.11 reads it that way, whereas 3.14 rejects it."""
+    """Rewrite a time such as 18.45 as 18:00:00.45. `fromisoformat` would reject it without a remedy."""
     date = _DATE_AND_SEPARATOR_RE.match(text)
     if date is None:
         return text

@@ -140,6 +140,6 @@ def report_fatal_error(name: str, error: Exception) -> int:
     """Print the error that ends the process of the node `name`, and return the exit status."""
     if is_bug(error):
         bug = unwrap(error)
-        sys.excepthook(type(bug), bug, bug.__traceback__)  # On Python 3.11, only this suggests a correction of a typo.
+        sys.excepthook(type(bug), bug, bug.__traceback__)
     log_warning(f"{name}: {describe_error(error)}")
     return exit_status_for(error) if isinstance(error, GlassraftError) and not is_bug(error) else EXIT_BUG

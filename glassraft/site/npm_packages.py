@@ -13,10 +13,9 @@ from glassraft.errors import GlassraftError
 from glassraft.site.build_cache import Files, cached_directory, read_files, write_files
 
 NPM_PROJECT: Final = Path(__file__).with_name("npm")
-MINIMUM_NODE_VERSION: Final = 18
+MINIMUM_NODE_VERSION: Final = 26
 _NODE_REMEDY: Final = (
-    f"install Node.js {MINIMUM_NODE_VERSION} or newer with npm (Debian: sudo apt-get install nodejs npm). "
-    "Only this command needs it"
+    f"install Node.js {MINIMUM_NODE_VERSION} or newer with npm, from https://nodejs.org. Only this command needs it"
 )
 
 

@@ -39,7 +39,7 @@ def replace_parts(value: Any, replace: Callable[[Any], Any], *, in_fields: bool)
     def replace_all(parts: Iterable[Any]) -> list[Any] | None:
         old = list(parts)
         new = [each if type(each) in JSON_SCALAR_TYPES else visit(each) for each in old]
-        return None if all(map(operator.is_, old, new)) else new
+        return None if all(map(operator.is_, old, new, strict=True)) else new
 
     def visit(part: Any) -> Any:
         part = replace(part)

@@ -81,6 +81,5 @@ def _format_loss(lost_bytes: int, cause: str) -> bytes:
 
 def _make_blocking(buffer: Any) -> None:
     """Make writes wait for the reader again. A task's subprocess, such as Node.js, may have changed the shared pipe."""
-    if sys.platform != "win32" or sys.version_info >= (3, 12):
-        with suppress(OSError):  # Windows supports this only for pipes.
-            os.set_blocking(buffer.fileno(), True)
+    with suppress(OSError):  # Windows supports this only for pipes.
+        os.set_blocking(buffer.fileno(), True)

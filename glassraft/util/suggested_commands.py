@@ -18,9 +18,9 @@ PROGRAM_NAME: Final = "glassraft"
 MODULE_COMMAND: Final = "python -m glassraft"
 
 REQUIREMENTS_BY_EXTRA: Final = {
-    "django": ("django>=5.2", "django-tasks>=0.12"),
-    "typed": ("pydantic>=2.11",),
-    "web": ("flask>=3.1", "waitress>=3.0.1"),
+    "django": ("django>=6.1",),
+    "typed": ("pydantic>=2.14",),
+    "web": ("flask>=3.1", "waitress>=3.1"),
 }
 """The contents of the files in requirements/, which are not installed."""
 

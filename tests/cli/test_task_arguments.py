@@ -147,7 +147,6 @@ def test_unresolved_annotation_does_not_disable_the_others() -> None:
     assert parse_task_arguments(["10115"], function) == ["10115"]
 
 
-@pytest.mark.skipif(sys.version_info < (3, 12), reason="the type statement needs Python 3.12")
 @pytest.mark.parametrize(
     ("annotation", "value"),
     [("Count", 5), ("Count | None", 5), ("Maybe[Count]", 5), ("Maybe[str]", "5"), ("Tree", 5), ("Unresolved", "5")],

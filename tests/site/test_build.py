@@ -31,14 +31,14 @@ def test_build_without_node_says_what_to_install_and_writes_nothing(
 ) -> None:
     monkeypatch.setenv("PATH", str(tmp_path))
     assert main(["build", str(tmp_path / "site")]) == 1
-    assert "'node' is not on the PATH; install Node.js 18 or newer" in capsys.readouterr().err
+    assert "'node' is not on the PATH; install Node.js 26 or newer" in capsys.readouterr().err
     assert list(tmp_path.iterdir()) == []
 
 
 @pytest.mark.skipif(os.name == "nt", reason="the fake programs are shell scripts")
 @pytest.mark.parametrize(
     ("version", "message"),
-    [("v16.20.2", "with Node.js v16.20.2; install"), ("v22.1.0", "npm exited with status 1:\nregistry is unreachable")],
+    [("v16.20.2", "with Node.js v16.20.2; install"), ("v26.1.0", "npm exited with status 1:\nregistry is unreachable")],
 )
 def test_old_node_or_failed_download_is_reported_and_not_cached(
     version: str, message: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]

@@ -64,7 +64,7 @@ def pytest_runtest_makereport(call: pytest.CallInfo[object]) -> Generator[None, 
 
 
 @pytest.hookimpl(wrapper=True, tryfirst=True)
-def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> Generator[None, None, None]:
+def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> Generator[None]:
     """Name the remedy once, below the list of skipped tests."""
     yield
     packages = runner.read_package_names(runner.DEFAULT_REQUIREMENTS)

@@ -76,7 +76,7 @@ def instantiate(cls: type, fields: dict[str, Any]) -> Any:
     return cls(**fields)
 
 
-def generate(items: list[Any]) -> Generator[Any, None, None]:
+def generate(items: list[Any]) -> Generator[Any]:
     yield from items
 
 
@@ -220,7 +220,7 @@ def _iterable_of(item: Kind) -> Kind:
 
 
 def _generator_of(item: Kind) -> Kind:
-    return Kind(Generator[item.annotation, None, None], _calls(generate, _items(item)), is_converted=True)
+    return Kind(Generator[item.annotation], _calls(generate, _items(item)), is_converted=True)
 
 
 def _optional(kind: Kind) -> Kind:

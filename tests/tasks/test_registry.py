@@ -183,12 +183,7 @@ def test_spec_rejects_kwargs_option_with_hint() -> None:
         greets.spec(kwargs={"address": "a"})
 
 
-needs_lazy_annotations = pytest.mark.skipif(
-    sys.version_info < (3, 14), reason="Python before 3.14 evaluates annotations eagerly"
-)
-
-
-@pytest.mark.parametrize("price", ["'Decimal'", pytest.param("Decimal", marks=needs_lazy_annotations)])
+@pytest.mark.parametrize("price", ["'Decimal'", "Decimal"])
 def test_annotation_may_use_type_checking_only_import(import_source: ImportSource, price: str) -> None:
     total = import_source(f"@task\ndef total(price: {price}, count: int): return price * count\n").total
     assert total.spec(3, count=4)["args"] == (3,)

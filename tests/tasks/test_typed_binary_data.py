@@ -4,7 +4,7 @@ import base64
 import random
 from collections.abc import Iterable
 from dataclasses import dataclass
-from typing import Annotated, NamedTuple
+from typing import Annotated, NamedTuple, TypeAliasType
 
 import pytest
 from pydantic import (
@@ -18,7 +18,6 @@ from pydantic import (
     create_model,
     model_validator,
 )
-from typing_extensions import TypeAliasType
 
 from glassraft import BadArgument
 from tests.tasks.typed_codecs import make_codec, send_argument, send_result

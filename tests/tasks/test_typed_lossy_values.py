@@ -63,7 +63,7 @@ BOXES = ImmutableMultiDict([("to", "one"), ("to", "two")])
 @pytest.mark.parametrize(
     ("annotation", "make_value", "reason"),
     [
-        (Generator[SecretStr, None, None], lambda: iter([SecretStr("swordfish")]), "at 0 is a SecretStr"),
+        (Generator[SecretStr], lambda: iter([SecretStr("swordfish")]), "at 0 is a SecretStr"),
         (Keys, lambda: Keys(items=[SecretStr("swordfish")]), "at items.0 is a SecretStr"),
         (list[Mail], lambda: ({"to": "a", "cc": "swordfish"} for _ in "a"), r"\['cc'\]"),
         (Stamp, lambda: {"price": Decimal(1), "at": 20261224}, "at at is a number"),
@@ -122,5 +122,5 @@ def test_value_that_loses_nothing_unasked_is_accepted(send, annotation, value, e
 
 def test_items_of_a_generator_arrive(send):
     days = [date(2026, 1, 2), date(2026, 1, 3)]
-    received = send(make_codec(Generator[date, None, None]), (each for each in days))
+    received = send(make_codec(Generator[date]), (each for each in days))
     assert [next(received), *received] == days

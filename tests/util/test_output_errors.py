@@ -68,7 +68,7 @@ import resource
 ignore_output_errors()
 soft, hard = resource.getrlimit(resource.RLIMIT_FSIZE)
 resource.setrlimit(resource.RLIMIT_FSIZE, (0, hard))
-for _ in range(100_000):  # From Python 3.14, the buffer holds 128 KiB.
+for _ in range(100_000):  # The buffer holds 128 KiB.
     print("while full")
 resource.setrlimit(resource.RLIMIT_FSIZE, (soft, hard))
 print("afterwards")

@@ -79,4 +79,4 @@ def test_missing_extra_is_reported_with_pip_command(
 ) -> None:
     monkeypatch.setattr(web, "find_spec", lambda name: None)
     assert main(command) != 0
-    assert capsys.readouterr().err.endswith('run pip install "flask>=3.1" "waitress>=3.0.1"\n')
+    assert capsys.readouterr().err.endswith('run pip install "flask>=3.1" "waitress>=3.1"\n')

@@ -28,7 +28,9 @@ def summarise_run(window: object) -> dict[str, object] | None:
             "step": comparison.step_index,
             "is_finished": comparison.next_lesson_step is None,
             "violations": list(comparison.property_violations),
-            "clusters": list(map(_summarise_cluster, (comparison.broken, comparison.intact), page.displayed_models)),
+            "clusters": list(
+                map(_summarise_cluster, (comparison.broken, comparison.intact), page.displayed_models, strict=False)
+            ),
         }
     return None
 

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 WaitCondition = Callable[[], bool] | float
 """The wait between two steps of a scripted fault sequence: until a predicate is true, or a number of seconds."""
 
-FaultScript = Generator[WaitCondition, None, None]
+FaultScript = Generator[WaitCondition]
 
 MAX_WAIT_IN_ELECTION_TIMEOUTS: Final = 8
 """How long a fault script waits for one condition, in multiples of the maximum election timeout."""
