@@ -56,7 +56,7 @@ class QueueLock:
                 if sys.platform != "win32" and sys.platform != "emscripten":
                     create_if_missing(lock.with_suffix(".flock"), like=file)
                     fcntl.flock(self._open(lock.with_suffix(".flock"), "ab"), fcntl.LOCK_EX | fcntl.LOCK_NB)
-            except (sqlite3.OperationalError, BlockingIOError):
+            except sqlite3.OperationalError, BlockingIOError:
                 raise FileInUse(
                     f"{file} is already open in this or another process: an embedded queue belongs to one process; "
                     "close it there, or use a cluster"

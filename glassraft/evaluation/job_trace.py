@@ -41,7 +41,7 @@ def trace_job(events: Iterable[Event], job: str) -> Iterator[TraceLine]:
             entry = number // ids.IDS_PER_LOG_ENTRY - derive_log_index_to_job_id_offset(event["cluster_id"])
         try:
             descriptions = list(_describe_event(decode_event(event), name, entry))
-        except (LookupError, TypeError, ValueError):  # A malformed event; glassraft.events reports these.
+        except LookupError, TypeError, ValueError:  # A malformed event; glassraft.events reports these.
             continue
         for text in descriptions:
             if last is not None and last.text == text and event["node"] not in last.nodes:

@@ -36,7 +36,7 @@ def main(arguments: list[str] | None = None) -> int:
             try:
                 fold.apply(event)
                 violations = invariants.take(event, fold.nodes[event.node])
-            except (LookupError, TypeError, ValueError):  # A malformed event is treated as a missing one.
+            except LookupError, TypeError, ValueError:  # A malformed event is treated as a missing one.
                 skipped.append(f"event {event.seq} of n{event.node}, which is a malformed {event.event!r} event")
                 continue
             count += 1

@@ -53,7 +53,7 @@ def read_events_in_background(
 def _receive_event_batch(receiver: Connection) -> "list[Event] | _EndOfStream":
     try:
         batch: list[Event] | _EndOfStream = receiver.recv()
-    except (EOFError, OSError):  # The child exited between two messages, or while sending one.
+    except EOFError, OSError:  # The child exited between two messages, or while sending one.
         return _EndOfStream(["the remaining events: the process that was reading them exited"])
     return batch
 

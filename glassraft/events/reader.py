@@ -210,7 +210,7 @@ def _parse_json(data: bytes) -> Any:
     """Parse `data` as JSON, or return None if it is invalid."""
     try:
         return json.loads(data.decode())
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return None
 
 

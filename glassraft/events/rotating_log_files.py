@@ -192,7 +192,7 @@ def _find_last_complete_event(path: Path) -> tuple[int, EventSeqAndLamportClock 
         try:
             event = json.loads(line)
             return end, EventSeqAndLamportClock(int(event["seq"]), int(event["clock"]))
-        except (ValueError, TypeError, KeyError):
+        except ValueError, TypeError, KeyError:
             continue
     return 0, None
 

@@ -206,7 +206,7 @@ def read(path: Path) -> Backup:
         trailer = json.loads(last_line)
         version = int(trailer["glassraft_backup"])
         backup = Backup(path, trailer["size"], trailer["sha256"], trailer["made_ms"], trailer["release"])
-    except (ValueError, KeyError, TypeError):
+    except ValueError, KeyError, TypeError:
         raise BadBackup(f"{path} is not a complete backup: it is truncated, or is some other SQLite file") from None
     if version > BACKUP_FORMAT_VERSION:
         raise _newer_version_error(path, f"backup format {version}; this version reads up to {BACKUP_FORMAT_VERSION}")

@@ -71,7 +71,7 @@ def parse_job_id(text: str) -> int:
     """
     try:
         return make_job_id(_parse_id_prefix(text[:-2]), _VALUE_BY_BASE32_PAIR[text[-2:]])
-    except (BadArgument, KeyError, TypeError):
+    except BadArgument, KeyError, TypeError:
         return _parse_id_allowing_typos(text)
 
 

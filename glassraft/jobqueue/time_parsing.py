@@ -87,7 +87,7 @@ def parse_timestamp(text: str) -> float:
         return float(normalised)
     try:
         return _parse_date_and_time(normalised).timestamp()
-    except (ValueError, OverflowError, OSError):
+    except ValueError, OverflowError, OSError:
         now = time.strftime("%Y-%m-%dT%H:%M")
         raise BadArgument(
             f"a timestamp must be a date and time such as {now}, or seconds since 1970, not {short_repr(text)}"

@@ -17,7 +17,7 @@ def calls_breakpoint(filename: str) -> bool:
     """Return whether a file names `breakpoint`. Return False if it cannot be parsed, which the grader reports."""
     try:
         tree = ast.parse(read_source(filename))
-    except (StudentError, SyntaxError, ValueError, RecursionError, MemoryError):
+    except StudentError, SyntaxError, ValueError, RecursionError, MemoryError:
         return False
     return any(isinstance(node, ast.Name) and node.id == "breakpoint" for node in ast.walk(tree))
 

@@ -126,7 +126,7 @@ class LogPrinter:
         sentence = f"{subject} {line.statement.text}"
         try:
             moment = datetime.fromtimestamp(line.ts)
-        except (ValueError, OverflowError, OSError):
+        except ValueError, OverflowError, OSError:
             heading, clock = "", "??:??:??.???"
         else:
             heading = "" if moment.date() == self._day else f"-- {moment.date()} --\n"

@@ -121,7 +121,7 @@ def locate_job(job: int | str, cluster_id: str, last_index: int) -> tuple[int, i
         number = job if isinstance(job, int) else parse_job_id(job)
         entry, position = divmod(number, IDS_PER_LOG_ENTRY)
         index = entry - derive_log_index_to_job_id_offset(cluster_id)
-    except (BadArgument, ValueError):
+    except BadArgument, ValueError:
         return None
     return (index, position) if 0 < index <= last_index else None  # A name such as "bread" only looks like an ID.
 

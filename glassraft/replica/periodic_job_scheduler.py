@@ -138,7 +138,7 @@ def time_zone(name: str) -> tzinfo:
         return UTC
     try:
         return ZoneInfo(name)
-    except (KeyError, ValueError, OSError):
+    except KeyError, ValueError, OSError:
         hint = (
             "use a name such as 'Europe/Berlin'"
             if _has_time_zone_database()
@@ -150,7 +150,7 @@ def time_zone(name: str) -> tzinfo:
 def _has_time_zone_database() -> bool:
     try:
         return bool(ZoneInfo("Etc/UTC"))
-    except (KeyError, OSError):
+    except KeyError, OSError:
         return False
 
 

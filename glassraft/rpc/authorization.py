@@ -65,7 +65,7 @@ class AccountAuthenticator:
             return cached
         try:
             name, _, secret = base64.b64decode(token, validate=True).decode().partition(":")
-        except (binascii.Error, UnicodeDecodeError):
+        except binascii.Error, UnicodeDecodeError:
             return None
         account = self.by_name.get(name, self._dummy_account)
         matches = [hmac.compare_digest(secret.encode(), each.encode()) for each in account.secrets]

@@ -194,7 +194,7 @@ def is_closed_by_peer(sock: socket.socket) -> bool:
             poll.register(sock, select.POLLRDHUP)
             return bool(poll.poll(0))
         return is_readable(sock) and not sock.recv(1, socket.MSG_PEEK)
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return True
 
 
@@ -226,6 +226,6 @@ def send_nonblocking(sock: socket.socket, message: bytes) -> int:
         # Otherwise `send` blocks until the whole message is buffered, so send only chunks that are sure to fit.
         while sent < len(message) and is_writable(sock):
             sent += sock.send(message[sent : sent + _NONBLOCKING_CHUNK_BYTES])
-    except (OSError, ValueError):
+    except OSError, ValueError:
         pass
     return sent

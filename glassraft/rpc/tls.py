@@ -100,7 +100,7 @@ class _TlsLayer(_SocketBase):
                     return cast(int, self._ssl_object.read(nbytes or len(buffer), buffer))
                 except ssl.SSLWantReadError:
                     outgoing = self._outgoing_bio.read()
-                except (ssl.SSLZeroReturnError, ssl.SSLEOFError):
+                except ssl.SSLZeroReturnError, ssl.SSLEOFError:
                     return 0
             if outgoing:  # a TLS protocol message, such as the reply to a key update
                 with self._send_lock:

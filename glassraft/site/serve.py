@@ -97,7 +97,7 @@ class SiteRequestHandler(BaseHTTPRequestHandler):
             name += "index.html"
         try:
             file = (self.server.directory / name).resolve(strict=True)
-        except (OSError, ValueError):
+        except OSError, ValueError:
             return None
         return file if file.is_relative_to(self.server.directory) else None
 

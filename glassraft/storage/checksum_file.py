@@ -75,7 +75,7 @@ class ChecksumFile:
             data = memoryview(path.read_bytes())
             (stored_crc,) = _CRC.unpack_from(data)
             magic, page_bytes, pages, cluster, index, digest, damage = _HEADER.unpack_from(data, _CRC.size)
-        except (FileNotFoundError, struct.error):
+        except FileNotFoundError, struct.error:
             return None
         start = _CRC.size + _HEADER.size
         end = start + pages * _CRC.size

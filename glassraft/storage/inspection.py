@@ -141,7 +141,7 @@ def _read_repair_record(path: Path) -> dict[str, str]:
         return {"stage": str(record["stage"]), "cause": str(record["cause"])}
     except FileNotFoundError:
         return {}
-    except (OSError, ValueError, KeyError, TypeError):
+    except OSError, ValueError, KeyError, TypeError:
         return {"stage": "unknown", "cause": f"{path.name} is unreadable"}
 
 

@@ -103,7 +103,7 @@ def is_raft_file_back(raft_file: Path, identity: Identity, needed_transactions: 
         return False
     try:
         files = node_files.open_files(raft_file, identity, thorough=True)
-    except (DamagedFile, MissingOrMismatchedFile):
+    except DamagedFile, MissingOrMismatchedFile:
         return False
     with closing(files):
         return files.raft.transaction_count >= needed_transactions

@@ -63,7 +63,7 @@ async def await_despite_repeated_cancellation(task: "Task[..., Any]", call: Awai
         group = _find_replaced_group(task, cancellation)
         if group is None:
             raise
-    except (Exception, BaseExceptionGroup):
+    except Exception, BaseExceptionGroup:
         await _receive_pending_cancellation()
         raise
     else:

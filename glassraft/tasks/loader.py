@@ -90,7 +90,7 @@ def _is_importable_as(name: str, file: Path) -> bool:
     """Return True if importing `name` would load exactly this file."""
     try:
         spec = find_spec(name)
-    except (ModuleNotFoundError, ValueError):  # A parent is not a package, or the module has no spec.
+    except ModuleNotFoundError, ValueError:  # A parent is not a package, or the module has no spec.
         return False
     return spec is not None and spec.origin is not None and _is_same_file(spec.origin, file)
 
@@ -158,7 +158,7 @@ def _iter_imported_names(file: Path) -> Iterator[str]:
     """Yield the top-level module name of every absolute import in the file, including those inside functions."""
     try:
         tree = ast.parse(file.read_bytes())
-    except (SyntaxError, ValueError, OSError):  # Importing the file will report the error.
+    except SyntaxError, ValueError, OSError:  # Importing the file will report the error.
         return
     for node in ast.walk(tree):
         if isinstance(node, ast.Import):

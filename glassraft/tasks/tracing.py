@@ -111,7 +111,7 @@ def _task_span(trace: Mapping[str, str], job: "CurrentJob") -> Iterator[None]:
         ) as span:
             try:
                 yield
-            except (Snooze, Cancel):
+            except Snooze, Cancel:
                 raise
             except BaseException as error:
                 span.record_exception(error)

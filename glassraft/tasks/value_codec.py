@@ -108,7 +108,7 @@ class ValueCodec:
         """Convert a value that may contain NumPy's 64-bit integers, which pydantic would round."""
         try:
             stored = self._convert(value)
-        except (BadArgument, ValueChanged, ValidationError):
+        except BadArgument, ValueChanged, ValidationError:
             exact = replace_parts(value, replace_large_integer, in_fields=True)
             if exact is value or can_be_read_only_once(value):
                 raise

@@ -146,7 +146,7 @@ def has_usable_terminal() -> bool:
     """Return whether a debugger could prompt on standard input and output."""
     try:
         return _is_terminal(sys.stdin) and _is_terminal(sys.stdout)
-    except (AttributeError, OSError, ValueError):  # A stream may be missing, in memory or closed.
+    except AttributeError, OSError, ValueError:  # A stream may be missing, in memory or closed.
         return False
 
 

@@ -110,6 +110,6 @@ def is_systemd_journal(output: TextIO) -> bool:
         return False
     try:
         stat = os.fstat(output.fileno())
-    except (OSError, ValueError, AttributeError):  # the stream may be None or in memory
+    except OSError, ValueError, AttributeError:  # the stream may be None or in memory
         return False
     return journal == f"{stat.st_dev}:{stat.st_ino}"

@@ -143,7 +143,7 @@ class MessageSessionInterface(SessionInterface):
     def open_session(self, app: Flask, request: Request) -> SessionMixin:
         try:
             stored = json.loads(base64.urlsafe_b64decode(request.cookies.get(MESSAGES_COOKIE, "")))
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             stored = None
         match stored:
             case [str(category), str(message)]:

@@ -127,7 +127,7 @@ class ClusterAccounts:
             # A node checks the permission before the parameters, so a call without them only tests the permission.
             may_change, may_manage = (self._is_allowed(address, access, each) for each in ("Retry", "QuietWorker"))
             return _Verdict(True, Permissions(may_change, may_manage))
-        except (ConnectionFailed, Fault):
+        except ConnectionFailed, Fault:
             return None
 
     def _is_allowed(self, address: Address, access: ClientCredentials, method: str) -> bool:

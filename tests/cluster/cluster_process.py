@@ -101,7 +101,7 @@ def children(pid: int) -> list[int]:
     """Return the PIDs of a process's direct children, or [] if the process has exited. Requires /proc."""
     try:
         tasks = list(Path(f"/proc/{pid}/task").iterdir())
-    except (FileNotFoundError, ProcessLookupError):
+    except FileNotFoundError, ProcessLookupError:
         return []
     found = []
     for task in tasks:

@@ -219,7 +219,7 @@ def test_error_caught_before_the_interruption_does_not_decide_the_outcome(fail):
     async def falls_back(has_started):
         try:
             await fail()
-        except* (TimeoutError, GiveUp):
+        except* TimeoutError, GiveUp:
             has_started.set()
             await asyncio.Event().wait()
 

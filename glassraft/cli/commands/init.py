@@ -108,7 +108,7 @@ def _choose_secrets_file_name() -> str:
     try:
         if SECRETS_FILE.exists():
             parse_accounts(text_file_decoding.read_text(SECRETS_FILE), SECRETS_FILE)
-    except (BadArgument, ConfigError):
+    except BadArgument, ConfigError:
         return f"glassraft-{SECRETS_FILE}"
     return SECRETS_FILE.name
 

@@ -54,7 +54,7 @@ def add_csv_options(parser: argparse.ArgumentParser) -> None:
 def _parse_encoding(text: str) -> str:
     try:
         "a".encode(text)
-    except (LookupError, ValueError):
+    except LookupError, ValueError:
         raise argparse.ArgumentTypeError(f"unknown encoding {text!r}; use a name such as cp1252 or utf-8") from None
     return text
 

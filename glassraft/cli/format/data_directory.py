@@ -61,7 +61,7 @@ def _describe_last_applied(node: Mapping[str, Any]) -> str:
         return "unknown" if node["last_applied"] is None else "nothing"
     try:
         when = time.strftime("%Y-%m-%d %H:%M:%S %z", time.localtime(node["last_applied_ms"] / 1_000))
-    except (OverflowError, OSError, ValueError):
+    except OverflowError, OSError, ValueError:
         when = "an invalid time"
     return f"entry {node['last_applied']}, from {when}"
 

@@ -224,7 +224,7 @@ def load_typeface(family: str, is_bold: bool) -> Typeface:
         if name in installed:
             try:
                 return Typeface(installed[name].read_bytes())
-            except (OSError, UnreadableFontError):
+            except OSError, UnreadableFontError:
                 continue
     remedy = "apt install fonts-dejavu-core" if sys.platform == "linux" else "install DejaVu Sans"
     raise GlassraftError(f"no font was found for PNG export: {remedy}, or export an SVG, which needs no font")

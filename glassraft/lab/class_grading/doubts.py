@@ -37,7 +37,7 @@ def doubt_authorship(source: bytes) -> str:
     try:
         tree = ast.parse(source)
         used = _find_used_names(tree)
-    except (SyntaxError, ValueError, RecursionError, MemoryError):  # Grading reports these.
+    except SyntaxError, ValueError, RecursionError, MemoryError:  # Grading reports these.
         return ""
     for node in ast.walk(tree):
         if isinstance(node, ast.Import | ast.ImportFrom):

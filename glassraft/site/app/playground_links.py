@@ -51,7 +51,7 @@ def decode_steps(text: str) -> list[str]:
         if not stream.eof:
             raise LinkError(_TRUNCATED)
         return [step.strip() for step in data.decode().split(STEP_SEPARATOR) if step.strip()]
-    except (zlib.error, ValueError):
+    except zlib.error, ValueError:
         raise LinkError(_DAMAGED) from None
 
 

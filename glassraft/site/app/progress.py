@@ -37,7 +37,7 @@ class _StoredCopy:
         """Adopt the stored records, and keep those that only this tab has. Ignore whatever is damaged."""
         try:
             stored = json.loads(text)
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             return
         for name, record in stored.items() if isinstance(stored, dict) else ():
             if isinstance(record, dict):

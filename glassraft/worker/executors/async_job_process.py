@@ -153,7 +153,7 @@ class AsyncJobProcess:
         except UndecodableMessage as error:
             LOGGER.warning("killing the process for async jobs: %s", error)
             kill_process_group(self._process)
-        except (EOFError, OSError):
+        except EOFError, OSError:
             pass
         self._handle_exit()
 

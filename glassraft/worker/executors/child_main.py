@@ -102,7 +102,7 @@ def _receive_message(connection: Connection) -> Any:
     """Return the next message from the worker, or None if this process should exit."""
     try:
         return pickle.loads(connection.recv_bytes())
-    except (EOFError, OSError):
+    except EOFError, OSError:
         return None
 
 
