@@ -194,7 +194,7 @@ def describe(command: Any) -> str:
     """Return an entry's command on one line, and its arguments on a second."""
     try:
         name, *arguments = map(str, json.loads(command))
-    except TypeError, ValueError:  # A solution of the lab may append a no-op of its own, such as None.
+    except (TypeError, ValueError):  # A solution of the lab may append a no-op of its own, such as None.
         return "no-op"
     return f"{fit(name, ENTRY_WIDTH)}\n{fit(' '.join(arguments), ENTRY_WIDTH)}"
 

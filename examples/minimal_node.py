@@ -84,7 +84,7 @@ class Server:
             try:
                 self.raft.current_term, self.raft.voted_for, log = json.loads(self.path.read_bytes())
                 self.raft.log = [Entry(*entry) for entry in log]
-            except ValueError, TypeError:  # Starting empty would forget a vote and acknowledged entries.
+            except (ValueError, TypeError):  # Starting empty would forget a vote and acknowledged entries.
                 sys.exit(f"{self.path} is damaged. Run without this node, or delete all nodes' files to start again.")
         if isinstance(self.raft, SnapshotNode):  # A solution of the lab's optional stage needs a `Log`.
             self.raft.log = Log(NO_SNAPSHOT, self.raft.log[1:])
