@@ -149,7 +149,8 @@ class RepairEventLog(NodeEventWriter):
     """The writer of a repair's events. It continues the node's event file, and flushes after each event."""
 
     def __init__(self, config: Config, id: int, cluster_id: str, status: RepairStatus, term: int = 0) -> None:
-        state = {**EMPTY_RAFT_STATE, "voted_for": None, "leader_id": None, "log": [], "members": [], "pid": os.getpid()}
+        state: dict[str, Any] = {**EMPTY_RAFT_STATE, "voted_for": None, "leader_id": None, "log": [], "members": []}
+        state["pid"] = os.getpid()
         super().__init__(
             config,
             id,

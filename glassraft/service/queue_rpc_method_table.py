@@ -128,13 +128,13 @@ class WorkerRegistryRpcHandlers:
 
     def _record_contact(self, worker: str, queues: str, about: str) -> str:
         """Register the calling worker, and return its resolved name."""
-        worker = self._names.resolve("worker", worker)
+        resolved: str = self._names.resolve("worker", worker)
         requested = self._names.resolve_all("queue", parse_json_param(queues, "queues"))
         names = list(requested) if isinstance(requested, dict) else requested
-        check_worker_and_queues(worker, names)
+        check_worker_and_queues(resolved, names)
         info = check_worker_info(parse_json_param(about, "about"))
-        self._backend.workers.record_contact(require_leader(self._backend), worker, time.monotonic(), info, names)
-        return worker
+        self._backend.workers.record_contact(require_leader(self._backend), resolved, time.monotonic(), info, names)
+        return resolved
 
     @rpc_name("TellTasks")
     def register_tasks(self, worker: str, tasks: str, queue: str, task: str) -> dict[str, Any]:

@@ -112,7 +112,8 @@ class NodeService:
         """Return the methods for clients, workers and tools by RPC name. The Raft RPCs are in `raft_methods`."""
         admin, backups = AdminRpcHandlers(self._backend), self._backups
         queue_methods = queue_rpc_handlers(self._backend)
-        logged = queue_methods | {
+        logged: dict[str, Callable[..., Any]] = {
+            **queue_methods,
             "AddServer": admin.add_server,
             "RemoveServer": admin.remove_server,
             "TransferLeadership": admin.transfer_leadership,

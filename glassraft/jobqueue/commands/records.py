@@ -191,7 +191,8 @@ class Release(Outcome):
 
     @classmethod
     def from_wire(cls, item: Sequence[Any]) -> Self:
-        job, token, delay_ms, reason, *flags = item if len(item) > 3 else (*item, "")
+        fields: Sequence[Any] = item if len(item) > 3 else (*item, "")
+        job, token, delay_ms, reason, *flags = fields
         return cls(job, token, delay_ms, reason, ReleaseKind.from_wire(flags))
 
     def to_wire(self) -> list[Any]:
