@@ -26,7 +26,7 @@ from glassraft.config import load
 from glassraft.errors import GlassraftError
 from glassraft.node import data_owner
 from glassraft.util import text_file_decoding
-import pwd  # the test's Python may be in a directory that only root can read
+import glob, pwd  # the test's Python may be in a directory that only root can read
 data_owner.PROGRAM_FILES = ()
 config = load(Path({host!r}) / "config.json")
 try:

@@ -361,5 +361,5 @@ def test_string_annotation_may_name_a_local_class() -> None:
 
 def test_missing_pydantic_is_reported_with_pip_command(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(sys.modules, "pydantic", None)
-    with pytest.raises(BadArgument, match=r'pip install "pydantic>=2\.11"'):
+    with pytest.raises(BadArgument, match=r'pip install "pydantic>=2\.14"'):
         make_echo(int)
