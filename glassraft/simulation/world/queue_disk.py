@@ -28,7 +28,7 @@ SQLITE_PAGE_SIZE_BYTES = 1_024
 """Page size of the in-memory database, in bytes. Small pages make the database quick to serialize."""
 
 ZERO_FREED_SPACE = "PRAGMA secure_delete = ON"
-"""Makes the bytes of a database, and so the IDs of its snapshots, independent of how SQLite was compiled.
+"""Makes the bytes that a simulated fault damages independent of how SQLite was compiled.
 
 Debian's SQLite overwrites deleted content by default, whereas Pyodide's leaves it in the file.
 """

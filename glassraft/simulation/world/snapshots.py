@@ -25,9 +25,6 @@ MAX_BACKGROUND_TASK_DURATION_S = 0.15
 
 DISK_STALL_POLL_INTERVAL_S = 0.01
 
-SQLITE_VERSION_FIELD = slice(96, 100)
-"""The bytes of a database header in which SQLite records its own version. It never reads them."""
-
 
 @dataclass(slots=True)
 class _IncomingSnapshot:
@@ -105,7 +102,7 @@ class InMemorySnapshotStore(SimulatedSnapshotThread):
 
         def make() -> Input:
             self._queue.verify_pages()
-            self._created_snapshot = _without_sqlite_version(self._queue.committed_database_copy)
+            self._created_snapshot = self._queue.committed_database_copy
             return SnapshotTaken(
                 self._created_snapshot.last, len(self._created_snapshot.data), _sha256(self._created_snapshot.data)
             )
@@ -159,13 +156,6 @@ class InMemorySnapshotStore(SimulatedSnapshotThread):
         if incoming is None or incoming.snapshot != snapshot:
             raise LookupError(f"n{self.node.id} has not received the snapshot {snapshot.id}")
         return incoming
-
-
-def _without_sqlite_version(image: SerializedQueueDatabase) -> SerializedQueueDatabase:
-    """Clear the version in the header. A snapshot's ID contains its hash, and must be the same on every machine."""
-    data = bytearray(image.data)
-    data[SQLITE_VERSION_FIELD] = bytes(4)
-    return image._replace(data=bytes(data))
 
 
 def _sha256(data: bytes) -> str:

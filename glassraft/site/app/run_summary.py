@@ -2,12 +2,17 @@
 
 import hashlib
 import json
+import re
+from typing import Final
 
 from glassraft.gui.model.cluster_model import ClusterModel
 from glassraft.gui.pages.broken_rule_comparison import BrokenRuleComparisonPage
 from glassraft.gui.windows.course import CourseWindow
 from glassraft.gui.windows.lesson import SimulatedLessonWindow
 from glassraft.playground.playground import Playground
+
+_SNAPSHOT_HASH: Final = re.compile(r"(n\d+-\d+-\d+)-[0-9a-f]{12}")
+"""A snapshot's ID. It ends with a hash of the file, whose unused bytes differ between versions of SQLite."""
 
 
 def summarise_run(window: object) -> dict[str, object] | None:
@@ -46,4 +51,4 @@ def _summarise_cluster(playground: Playground, model: ClusterModel) -> dict[str,
 
 
 def _digest(value: object) -> str:
-    return hashlib.sha256(json.dumps(value).encode()).hexdigest()[:16]
+    return hashlib.sha256(_SNAPSHOT_HASH.sub(r"\1", json.dumps(value)).encode()).hexdigest()[:16]
