@@ -34,7 +34,7 @@ tkinter = import_tkinter_or_skip()
 
 from glassraft.gui.tk import canvas, surface  # noqa: E402
 from glassraft.gui.tk.canvas import CanvasPainter, ImageCache, create_root_window  # noqa: E402
-from glassraft.gui.tk.fonts import WindowFonts  # noqa: E402
+from glassraft.gui.tk.fonts import BITMAP_FONTS_WARNING, WindowFonts  # noqa: E402
 
 pytestmark = pytest.mark.thorough
 
@@ -412,7 +412,7 @@ def test_closed_window_can_be_garbage_collected_on_another_thread(display: str) 
     environment = {**os.environ, "DISPLAY": display}
     command = [sys.executable, "-c", GC_ON_OTHER_THREAD_SCRIPT]
     result = subprocess.run(command, cwd=visualizer.ROOT, env=environment, capture_output=True, text=True)
-    assert (result.returncode, result.stderr) == (0, "")
+    assert (result.returncode, result.stderr.removeprefix(f"{BITMAP_FONTS_WARNING}\n")) == (0, "")
 
 
 def test_missing_display_is_reported_with_export_alternative(

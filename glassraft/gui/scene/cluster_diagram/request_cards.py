@@ -77,6 +77,8 @@ def draw(context: RenderContext, layout: NodeRingLayout) -> Iterator[Shape]:
         return
     margin = 5.0 if layout.is_narrow else 15.0
     clearance = max(layout.timer_arc_radius + margin, TOP_CAPTION_HALF_WIDTH)
+    if context.shows("details") and not layout.is_narrow:
+        clearance = max(clearance, context.measure("follower · voted n1", "label") / 2)
     width = min(MAX_CARD_WIDTH, context.width / 2 - clearance - margin)
     cards = [card for card in list_cards(context) if card.request.node in layout.centres][-len(CARD_TOP_BY_CORNER) :]
     for corner, card in enumerate(sorted(cards, key=lambda each: each.request.client)):
