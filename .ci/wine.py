@@ -74,6 +74,7 @@ def windows_path(path: Path) -> str:
 def install_python(directory: Path) -> None:
     options = ["--yes", "--quiet", "--platform", "win-64", "--override-channels", "--channel", "conda-forge"]
     subprocess.run(["micromamba", "create", *options, "--prefix", directory, f"python={PYTHON_VERSION}"], check=True)
+    (directory / "DLLs" / "_wmi.pyd").unlink()  # It crashes Wine 8. The module `platform` works without it.
     # pip would evaluate a pin's condition for the host's Python, so those pins are left out.
     pins = [line for line in (ROOT / CONSTRAINTS).read_text(encoding="utf-8").splitlines() if ";" not in line]
     constraints = directory / "constraints.txt"
