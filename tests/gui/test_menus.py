@@ -83,7 +83,7 @@ def test_hovering_truncated_text_shows_tooltip(small_window: WindowDriver) -> No
     window = small_window.window
     window.view.show_notice("could not add a node: " + "what went wrong took many words to say, " * 4, 1e12)
     window.panels.request_redraw()
-    small_window.wait_until(lambda: any(text.endswith("…") for text in panel_texts(small_window, "cluster")))
+    small_window.wait_until(lambda: any(text.endswith(("…", "...")) for text in panel_texts(small_window, "cluster")))
     small_window.screen.move_pointer("cluster", window.panels.boxes["cluster"].width - 60, 20)
     small_window.wait_until(lambda: bool(window.surface.tooltip.winfo_ismapped()))
     assert window.surface.tooltip.cget("text") == window.view.notice
