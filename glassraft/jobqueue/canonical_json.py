@@ -5,6 +5,7 @@ of their keys. The leader encodes them as strings inside the command, and the st
 without parsing them, so every node holds the same text.
 """
 
+import builtins
 import json
 import re
 from collections.abc import Callable
@@ -95,11 +96,13 @@ _decode_json = json.JSONDecoder(parse_constant=_reject_nan_or_infinity).decode
 
 
 _SCALAR_TYPES = frozenset((str, int, float, bool, type(None)))
+_OBJECT_TYPES = (dict, getattr(builtins, "frozendict", dict))
+"""The types that `json` writes as objects. The website's Python 3.14 has no `frozendict`."""
 
 
 def _check_dictionaries(value: Any) -> None:
     """Reject nested dictionaries that `json` changes silently. For example, the keys 1 and "1" become the same."""
-    if isinstance(value, dict):
+    if isinstance(value, _OBJECT_TYPES):
         if type(value) is not dict and issubclass(type(value), dict):  # A dictionary's proxy is not a subclass.
             _check_dict_subclass(value)
         for key, inner in value.items():

@@ -43,6 +43,9 @@ def check_nothing_lost(given: Any, validated: Any, schema: AnnotationSchema) -> 
     def check(before: Any, after: Any, has_parts: bool) -> None:
         if type(before) is dict and type(after) is dict:
             _check_keys(before, after)
+        elif type(after) is not list and isinstance(after, Mapping) and isinstance(before, Mapping):
+            _check_hidden_contents(before, after)
+            _check_keys(before, after)
         elif has_parts and type(before) in (dict, list):
             if type(before) is dict and UNSET_KEY in before:
                 check_listed_fields_are_unedited(before, after, schema)
@@ -160,7 +163,7 @@ def _check_hidden_contents(before: Any, after: Any) -> None:
         raise ValueChanged("would lose its time zone: pass the zone's name separately, or pass a datetime")
 
 
-def _check_keys(given: dict[Any, Any], validated: dict[Any, Any]) -> None:
+def _check_keys(given: Mapping[Any, Any], validated: Mapping[Any, Any]) -> None:
     if len(validated) >= len(given):
         return
     if reserved := (given.keys() & {UNSET_KEY, DEFAULTS_KEY}) - validated.keys():
