@@ -50,6 +50,7 @@ def test_handler_whose_annotation_cannot_be_evaluated_passes(annotation):
         "def helper() -> Undefined: pass",
         "import dataclasses\n@dataclasses.dataclass\nclass Peer:\n  next: Peer",
         "import typing\nclass Peer(typing.NamedTuple):\n  next: Peer",
+        "import dataclasses\n@dataclasses.dataclass\nclass Peer:\n  next: 'Peer' | None = None",
     ],
 )
 def test_undefined_name_in_another_annotation_is_harmless(code):
