@@ -23,7 +23,7 @@ from minimal_node import HOST, PORTS, connect
 try:
     import tkinter as tk
 except ImportError:
-    sys.exit("This Python has no tkinter. Install it (Debian: apt install python3-tk; macOS: brew install python-tk).")
+    sys.exit("This Python has no tkinter. Install its Tk package, or use a Python that includes Tk.")
 
 NODE_SCRIPT = Path(__file__).with_name("minimal_node.py")
 POLL_INTERVAL_S = 0.1

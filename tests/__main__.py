@@ -90,13 +90,10 @@ def prepare_venv(*requirements: str) -> None:
 
 
 def create_venv() -> None:
-    if not has_venv() and can_install_packages():
-        print_status("installing python3-venv")
-        apt_install("python3-venv")
     if not has_venv():
         raise SetupError(
-            f"{sys.executable} cannot create a virtual environment (venv or ensurepip is missing); on Debian, run "
-            "apt-get install python3-venv, or use another Python"
+            f"{sys.executable} cannot create a virtual environment (venv or ensurepip is missing); "
+            "install its venv package, or use another Python"
         )
     print_status(f"creating the virtual environment {VENV.name}")
     run_setup_step([sys.executable, "-m", "venv", "--clear", str(VENV)], f"cannot create {VENV}")
@@ -130,10 +127,7 @@ def venv_fingerprint() -> str:
 def prepare_system_packages() -> None:
     """Install the packages for the GUI and power-loss tests if permitted, and report those that remain missing."""
     if not has_tk():
-        print_status(
-            "this Python has no Tk, so the tests of real windows are skipped (Debian: apt-get install python3-tk; "
-            "Homebrew: brew install python-tk)"
-        )
+        print_status("this Python has no Tk, so the tests of real windows are skipped")
         return
     if not sys.platform.startswith("linux"):
         return

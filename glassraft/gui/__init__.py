@@ -36,4 +36,4 @@ def require_tk() -> Iterator[None]:
     try:
         yield
     except ImportError as error:
-        raise DisplayMissing(f"tkinter is not available ({error}); install it (python3-tk on Debian)") from error
+        raise DisplayMissing(f"tkinter is not available ({error}); install Tk for this Python") from error

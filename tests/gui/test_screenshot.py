@@ -144,7 +144,7 @@ def test_missing_tk_is_reported_with_export_alternative(
     monkeypatch.setitem(sys.modules, "glassraft.gui.tk.surface", None)
     assert run_visualizer(monkeypatch, *options) == 1
     message = capsys.readouterr().err
-    assert "install it (python3-tk on Debian)" in message
+    assert "install Tk for this Python" in message
     assert "--png FILE or --svg FILE" in message
     assert "--headless" not in message
 
@@ -153,7 +153,7 @@ def test_live_lesson_reports_missing_tk(monkeypatch: pytest.MonkeyPatch, capsys:
     monkeypatch.setattr("sys.argv", ["cluster.py", "--lesson", "4"])
     monkeypatch.setitem(sys.modules, "glassraft.gui.tk.surface", None)
     assert cluster.main() == cluster.EXIT_ERROR
-    assert "install it (python3-tk on Debian)" in capsys.readouterr().err
+    assert "install Tk for this Python" in capsys.readouterr().err
 
 
 @pytest.mark.parametrize(

@@ -33,7 +33,7 @@ STAND_INS = {
         done""",
     "sudo": '[ "$1 $2" = "-u glassraft" ] && shift 2 && exec "$@"',
     "journalctl": '[ "$1" = -u ] && cat "$HOME/$2.log"',
-    "python3": '[ "$1 $2" = "-m venv" ] && mkdir -p "$3/bin" && cp "$HOME/bin/pip" "$3/bin/"',
+    "python3.15": '[ "$1 $2" = "-m venv" ] && mkdir -p "$3/bin" && cp "$HOME/bin/pip" "$3/bin/"',
     "pip": 'for last; do :; done; [ "$1" = install ] && ls "$last/installed" && ln -sf "$PWD/$last/installed" '
     '"$(dirname "$0")/glassraft"',
 }
