@@ -84,7 +84,8 @@ def install_python(directory: Path) -> None:
     options += ["--no-compile", "--constraint", constraints, "--target", site_packages]
     subprocess.run([sys.executable, "-m", "pip", "install", *options, *PACKAGES], check=True)
     shutil.copy(ROOT / ".ci" / "wine_sockets.py", site_packages)
-    (site_packages / "wine.pth").write_text("import wine_sockets\n", encoding="utf-8")
+    # Wine 8 lacks CopyFile2, and Python copies files without it if it is missing.
+    (site_packages / "wine.pth").write_text("import wine_sockets, _winapi; del _winapi.CopyFile2\n", encoding="utf-8")
 
 
 def check_out_with_crlf(scratch: Path, target: Path) -> None:
@@ -113,8 +114,8 @@ def wine_prefix(directory: Path, python_directory: Path) -> Iterator[None]:
         WINEPREFIX=str(directory),
         WINEDEBUG="-all",
         # Wine would offer to download the first two. Its own C runtime lacks a function that NumPy needs, so it
-        # loads the ucrtbase.dll of conda-forge's Python instead.
-        WINEDLLOVERRIDES="mscoree,mshtml=;ucrtbase=n,b",
+        # loads the ucrtbase.dll of conda-forge's Python instead. Its debugger would hang after a crash.
+        WINEDLLOVERRIDES="mscoree,mshtml,winedbg.exe=;ucrtbase=n,b",
         USER=USER_NAME,
         LC_ALL="C.UTF-8",
         WINEPATH=rf"{home};{home}\Library\bin",
