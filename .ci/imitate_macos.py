@@ -47,7 +47,8 @@ for modules, names in LINUX_ONLY_NAMES.items():
             vars(module).pop(name, None)
             if name in getattr(module, "__all__", ()):
                 module.__all__.remove(name)
+os.process_cpu_count = os.cpu_count  # The module `os` chooses this if it has no `sched_getaffinity`.
 
-# Python has `waitid` on macOS since 3.13. There it also returns for a stopped child.
+# On macOS, `waitid` also returns for a stopped child.
 linux_waitid = os.waitid
 os.waitid = lambda kind, id, options: linux_waitid(kind, id, options | os.WSTOPPED)
