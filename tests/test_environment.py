@@ -62,6 +62,7 @@ def test_package_lock_and_images_have_the_same_python() -> None:
         assert re.findall(r"python:(3\.\d+)", (ROOT / file).read_text("utf-8")) == [version]
 
 
+@pytest.mark.skipif(sys.platform == "win32", reason="Windows has no root")
 def test_newest_python_runs_without_root_and_returns_the_exit_status() -> None:
     command = ["sh", "-c", 'test "$(id -u)" != 0 && touch "$PWD/file" && exit 7']
     with tempfile.TemporaryDirectory(dir="/tmp") as home:  # Only its owner can reach `tmp_path`.
