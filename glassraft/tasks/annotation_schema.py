@@ -17,6 +17,8 @@ class AnnotationSchema:
         self.has_fields = not kinds.isdisjoint(("model-fields", "dataclass-args", "typed-dict"))
         self.has_unions = "union" in kinds
         self.has_iterators = "generator" in kinds
+        self.has_json_text = "json" in kinds
+        """Whether pydantic parses a string as JSON, as it does for `Json[Order]`."""
         self.classes = {node["cls"] for node in nodes if node["type"] == "is-instance"}
         """The classes that the annotation requires by name, such as `defaultdict`."""
         self.has_base64 = any(map(_is_base64_decoder, nodes))

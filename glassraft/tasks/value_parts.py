@@ -16,7 +16,7 @@ from typing import Any, Final
 from uuid import UUID
 
 from pydantic import BaseModel, RootModel
-from pydantic_core import to_json
+from pydantic_core import from_json, to_json
 
 from glassraft.tasks.annotation_schema import AnnotationSchema
 
@@ -60,14 +60,18 @@ def walk(before: Any, after: Any, visit: Visitor, schema: AnnotationSchema, *, s
         after: The value after it.
         visit: The function to call for each pair.
         schema: The annotation of the value.
-        skips_scalars: Whether to omit the parts of `before` that are scalars, even if they differ.
+        skips_scalars: Whether to omit the scalars in `before`, except JSON text, even if they differ.
 
     Raises:
         ValueChanged: `visit` raised it, or `after` lacks a key of `before` because its type does not declare it.
     """
+    if schema.has_json_text:
+        before = _parse_json_text(before, after)
     pairs = None if type(after) in _SCALAR_TYPES else _pair_parts(before, after, schema)
     visit(before, after, pairs is not None)
     for name, one, other in pairs or ():
+        if schema.has_json_text:
+            one = _parse_json_text(one, other)
         kind = type(one)
         if kind in _SCALAR_TYPES and (skips_scalars or (kind is type(other) and kind is not datetime and one == other)):
             continue
@@ -77,6 +81,15 @@ def walk(before: Any, after: Any, visit: Visitor, schema: AnnotationSchema, *, s
         except ValueChanged as change:
             change.path.appendleft(name)
             raise
+
+
+def _parse_json_text(before: Any, after: Any) -> Any:
+    """Return the value in `before` if that is the JSON text from which a container was built, or else `before`."""
+    is_container = isinstance(after, (Mapping, *_COLLECTION_TYPES)) or get_fields(after) is not None
+    if is_container and isinstance(before, str | bytes | bytearray):
+        with suppress(ValueError):
+            return from_json(before)
+    return before
 
 
 def get_fields(value: Any) -> Mapping[str, Any] | None:
