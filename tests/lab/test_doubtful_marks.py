@@ -192,8 +192,25 @@ def test_container_in_a_zip_empties_a_mark_that_it_could_raise(grade_class, cont
 @pytest.mark.parametrize("container", ["ada.ipynb", "ada.tar.gz"])
 def test_container_with_the_name_of_a_script_belongs_to_that_student(tmp_path, container):
     write_files(tmp_path, {"ada.py": DRAFT, container: "?", "ada.king.zip": "?"})
-    [work], others = find_submissions(tmp_path)
-    assert (work.name, work.unopened, others) == ("ada", [container], [tmp_path / "ada.king.zip"])
+    [work, other], ignored = find_submissions(tmp_path)
+    assert (work.name, work.unopened, other.name, ignored) == ("ada", [container], "ada.king", [])
+
+
+def test_archive_counts_alone_and_next_to_the_directory_of_its_name(grade_class):
+    solution = zip_files({"my_raft.py": REFERENCE})
+    rows = grade_class({"ada.zip": solution, "bob.zip": solution, "bob/my_raft.py": DRAFT, "eve.ipynb": "?"})
+    assert {name: row["mark"] for name, row in rows.items()} == {"ada": "20.0", "bob": "", "eve": ""}
+    assert "different marks" in rows["bob"]["doubt"]
+    assert "cannot read eve.ipynb" in rows["eve"]["doubt"]
+
+
+@pytest.mark.parametrize("folder", ["", "class/"])
+@pytest.mark.parametrize("solution", ["ada.py", "ada/my_raft.py", "ada_7_90_my_raft.py"])
+def test_archives_of_the_class_and_of_documents_are_not_students(tmp_path, folder, solution):
+    archives = {"all.zip": zip_files({folder + solution: DRAFT}), "handout.zip": zip_files({"lab.pdf": "?"})}
+    write_files(tmp_path, {solution: REFERENCE, **archives})
+    submissions, ignored = find_submissions(tmp_path)
+    assert (len(submissions), ignored) == (1, [tmp_path / name for name in archives])
 
 
 def test_zip_is_searched_like_a_directory(tmp_path):
