@@ -80,6 +80,7 @@ def check_send(step: steps.SendStep, truth: Truth) -> None:
 
 @checks(steps.AppendStep)
 def check_append(step: steps.AppendStep, truth: Truth) -> None:
+    assert step.voter_count == len(truth.nodes)
     assert step.mark == ("done" if _had_entry_in_its_term(step.leader, _find_entry(step, truth), truth) else "pending")
 
 

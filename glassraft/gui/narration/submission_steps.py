@@ -43,9 +43,12 @@ class SendStep(Step):
 
 @dataclass(frozen=True, slots=True)
 class AppendStep(Step):
+    voter_count: int
+
     @property
     def text(self) -> str:
-        return f"n{self.leader} appends it as entry {self.log_index}. That alone does not make it safe."
+        text = f"n{self.leader} appends it as entry {self.log_index}."
+        return text if self.voter_count == 1 else f"{text} That alone does not make it safe."
 
 
 @dataclass(frozen=True, slots=True)
@@ -204,7 +207,7 @@ def list_steps(model: ClusterModel, submission: Submission) -> Sequence[Step]:
         ]
     steps = [
         SendStep(*entry, "done"),
-        AppendStep(*entry, _tick_if(bool(submission.holders))),
+        AppendStep(*entry, _tick_if(bool(submission.holders)), voter_count),
         CommitStep(*entry, _tick_if(submission.is_committed), voter_count // 2 + 1, voter_count),
     ]
     if submission.is_acknowledged or (cause is None and not submission.has_timed_out):

@@ -41,6 +41,12 @@ def test_steps_keep_their_words_when_ticked_off_and_outlast_the_job_and_its_lead
     assert "n1" not in after[-1], "a killed node does not respond"
 
 
+@pytest.mark.parametrize("nodes", [1, 2, 5])
+def test_append_is_called_unsafe_only_if_the_commit_needs_another_copy(nodes):
+    append = list_steps(f"cluster {nodes} leader=n1; propose n1 x")[1]
+    assert ("does not make it safe" in append) == (nodes > 1)
+
+
 @pytest.mark.sampled(2)
 @pytest.mark.parametrize("script", [f"{FIVE_NODES}; {FINISHED_JOB}; crash n1", LOST_AND_RETRIED])
 def test_finished_steps_disappear_when_a_later_leader_is_elected(script):
