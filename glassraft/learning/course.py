@@ -16,7 +16,7 @@ from pathlib import Path
 from typing import Final
 
 from glassraft.errors import BadArgument
-from glassraft.learning.lesson import LessonError, LessonPart, parse_lesson_part
+from glassraft.learning.lesson import LessonError, LessonPart, parse_lesson_part, round_to_minutes
 from glassraft.simulation.scenario import parse_transcript, split_by_cluster
 from glassraft.util import text_file_decoding
 
@@ -58,8 +58,7 @@ class Lesson:
 
     @property
     def estimated_minutes(self) -> int:
-        seconds = sum(step.estimated_duration_s for part in self.parts for step in part.steps)
-        return max(1, round(seconds / 60))
+        return round_to_minutes(sum(step.estimated_duration_s for part in self.parts for step in part.steps))
 
 
 @dataclass(frozen=True, slots=True)

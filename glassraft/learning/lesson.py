@@ -123,6 +123,11 @@ class LessonPart:
     """Whether the picture marks the election timers that a step resets. The title decides that, before translation."""
 
 
+def round_to_minutes(duration_s: float) -> int:
+    """Return an estimated duration as learners see it, which is at least one minute."""
+    return max(1, round(duration_s / 60))
+
+
 def parse_lesson_part(lines: Iterable[str]) -> LessonPart:
     """Parse the script of a lesson section that runs on one cluster. Raise LessonError if it is malformed."""
     comments: list[str] = []

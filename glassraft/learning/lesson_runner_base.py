@@ -6,7 +6,7 @@ The subclasses in playground_runner.py and real_cluster_runner.py execute the st
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 
-from glassraft.learning.lesson import LessonError, LessonPart, LessonStep, find_correct_choice
+from glassraft.learning.lesson import LessonError, LessonPart, LessonStep, find_correct_choice, round_to_minutes
 from glassraft.learning.translations import ENGLISH_TRANSLATOR, Translator
 from glassraft.playground.history_tree import HistoryStep
 
@@ -113,6 +113,10 @@ class LessonRunner:
     @property
     def estimated_seconds_left(self) -> float:
         return sum(record.step.estimated_duration_s for record in self.records[self.step_index :])
+
+    @property
+    def estimated_minutes_left(self) -> int:
+        return round_to_minutes(self.estimated_seconds_left)
 
     @property
     def selected_choice(self) -> int | None:

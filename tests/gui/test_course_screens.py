@@ -8,7 +8,7 @@ from glassraft.gui.drawing.shapes import Text
 from glassraft.gui.narration.lesson_text import describe_lesson
 from glassraft.gui.surface import PointerPressed, WindowRequest
 from glassraft.gui.windows.simulated import SimulatedWindows
-from glassraft.learning.course import CHALLENGE_LESSON_FILE_STEM, QUIZ_QUESTION_COUNT, read_quiz
+from glassraft.learning.course import CHALLENGE_LESSON_FILE_STEM, QUIZ_QUESTION_COUNT, read_course, read_quiz
 from glassraft.learning.progress import LearnerProgress
 from tests.support.recording_surface import RecordingSurface
 from tests.support.scripts import ROOT
@@ -62,6 +62,13 @@ def test_quiz_has_the_same_number_of_questions_everywhere(show, surface):
         assert text.text.startswith(f"These {QUIZ_QUESTION_COUNT} questions")
         assert text.progress == f"question 1 of {QUIZ_QUESTION_COUNT} · 14 min left"
         assert window.guide.records[-1].step.choices  # No step follows the last question, with a higher number.
+
+
+def test_lesson_begins_with_the_minutes_that_the_course_lists(show):
+    lesson = read_course(ROOT / "lessons")[0].lessons[1]
+    with show(WindowRequest("lesson", lesson.number)) as window:
+        text = describe_lesson(window.guide, is_playing=False, has_next_lesson=False)
+    assert text.progress.endswith(f" · {lesson.estimated_minutes} min left")
 
 
 def test_saved_points_are_shown_as_right_answers(show, surface, progress):

@@ -3,7 +3,6 @@
 `scene/lessons/lesson.py` draws this in the Lesson tab, and the website shows it as HTML.
 """
 
-import math
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final, Literal, NamedTuple
 
@@ -97,7 +96,7 @@ def _count_questions(runner: "LessonRunner") -> tuple[int, int]:
 def _progress_label(runner: "LessonRunner") -> str:
     if runner.is_finished:
         return runner.translate(ui_strings.LESSON_DONE_LABEL)
-    minutes = math.ceil(runner.estimated_seconds_left / 60)
+    minutes = runner.estimated_minutes_left
     if runner.is_quiz:
         at, count = _count_questions(runner)
         return runner.translate(ui_strings.QUIZ_PROGRESS_LABEL, at=at, count=count, minutes=minutes)
