@@ -1,6 +1,6 @@
 """A TLS socket that one thread can read while another writes.
 
-The standard `SSLSocket` can hang in Python 3.13 if it is read and written concurrently (CPython issue 137583).
+The standard `SSLSocket` can crash if it is read and written concurrently (CPython issue 151508).
 This module encrypts and decrypts in memory instead, under a lock that is never held during network I/O.
 """
 
