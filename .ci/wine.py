@@ -27,7 +27,7 @@ sys.path.insert(0, str(ROOT))
 
 from glassraft import JobQueue  # noqa: E402 - needs the sys.path entry above
 from tests.__main__ import CONSTRAINTS  # noqa: E402
-from tests.newest_python import copy_checkout  # noqa: E402
+from tests.ordinary_user import copy_checkout  # noqa: E402
 from tests.support.live_cluster import PortAllocator, write_config  # noqa: E402
 from tests.support.requirements import REQUIRE_ALL_ENV_VAR  # noqa: E402
 from tests.support.terminal_program import run_on_terminal  # noqa: E402
@@ -48,7 +48,8 @@ TESTS_OF_CODE_FOR_WINDOWS = """
     rpc/test_calls_after_deferred_response.py
     rpc/test_client.py rpc/test_connection_limit.py rpc/test_server.py rpc/test_sockets.py
     site/test_serve.py storage/test_backup_file.py storage/test_missing_evidence.py storage/test_page_checksums.py
-    storage/test_rejected_files.py storage/test_repair.py worker/test_child_main.py worker/test_executors.py
+    storage/test_rejected_files.py storage/test_repair.py test_environment.py
+    worker/test_child_main.py worker/test_executors.py
     worker/test_lease_renewal_process.py worker/test_process_*.py worker/test_request_pipe.py worker/test_worker.py
 """
 

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from tests import __main__ as runner
-from tests import newest_python
+from tests import ordinary_user
 from tests.support.missing_packages import find_missing_package
 from tests.support.requirements import REQUIRE_ALL_ENV_VAR
 from tests.support.scripts import ROOT
@@ -63,17 +63,17 @@ def test_package_lock_and_images_have_the_same_python() -> None:
 
 
 @pytest.mark.skipif(sys.platform == "win32", reason="Windows has no root")
-def test_newest_python_runs_without_root_and_returns_the_exit_status() -> None:
+def test_command_of_an_ordinary_user_runs_without_root_and_returns_its_exit_status() -> None:
     command = ["sh", "-c", 'test "$(id -u)" != 0 && touch "$PWD/file" && exit 7']
     with tempfile.TemporaryDirectory(dir="/tmp") as home:  # Only its owner can reach `tmp_path`.
-        assert newest_python.run_as_ordinary_user(command, Path(home), Path(home)) == 7
+        assert ordinary_user.run_as_ordinary_user(command, Path(home), Path(home)) == 7
 
 
-def test_newest_python_fails_if_it_cannot_be_installed(
+def test_run_as_an_ordinary_user_fails_if_python_cannot_be_installed(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.setenv("PATH", str(tmp_path / "missing"))
-    assert newest_python.main() == runner.EXIT_SETUP_FAILED
+    assert ordinary_user.main() == runner.EXIT_SETUP_FAILED
     assert "install micromamba" in capsys.readouterr().err
 
 

@@ -1,6 +1,6 @@
-"""`python -m tests.newest_python`: run the default tests on the newest supported Python, as an ordinary user.
+"""`python -m tests.ordinary_user`: run the default tests and those of scalable fonts, as an ordinary user.
 
-The script installs that Python from conda-forge with micromamba, and runs `python -m tests` in a temporary copy of the
+The script installs Python from conda-forge with micromamba, and runs `python -m tests` in a temporary copy of the
 checkout. If root starts it, the tests run as `nobody`, because root bypasses file permissions. The script fails if any
 of that is impossible.
 
@@ -19,6 +19,9 @@ from tests import __main__ as runner
 
 VERSION = "{}.{}".format(*runner.NEWEST_LOCKED_PYTHON)
 ORDINARY_USER = "nobody"
+TK_WITH_SCALABLE_FONTS = "tk=*=xft_*"
+"""On Linux, conda-forge's default build of Tk has only bitmap fonts."""
+TESTS_OF_FONTS = ("tests/gui/test_tk_fonts.py", "tests/gui/test_tk_window.py", "tests/gui/test_course_window.py")
 
 
 def main() -> int:
@@ -29,7 +32,10 @@ def main() -> int:
             checkout = copy_checkout(home / "glassraft")
             runner.prepare_system_packages()
             runner.print_status(f"running the default tests on Python {VERSION}")
-            return run_as_ordinary_user([str(python), "-m", "tests", "-n", "0"], checkout, home)
+            if status := run_as_ordinary_user([str(python), "-m", "tests", "-n", "0"], checkout, home):
+                return status
+            venv_python = checkout / runner.PYTHON.relative_to(runner.ROOT)
+            return run_as_ordinary_user([str(venv_python), "-m", "pytest", "-m", "", *TESTS_OF_FONTS], checkout, home)
         except (runner.SetupError, OSError, subprocess.CalledProcessError) as error:
             print(f"tests: {error}", file=sys.stderr)
             return runner.EXIT_SETUP_FAILED
@@ -42,6 +48,8 @@ def install_python(prefix: Path) -> Path:
     # With hard links, a change of owner would also apply to micromamba's cache.
     options = ["--yes", "--quiet", "--always-copy", "--override-channels", "--channel", "conda-forge"]
     command = ["micromamba", "create", *options, "--prefix", str(prefix), f"python={VERSION}"]
+    if sys.platform == "linux":
+        command.append(TK_WITH_SCALABLE_FONTS)
     runner.run_setup_step(command, f"cannot install Python {VERSION} (check the network connection)")
     return prefix / ("python.exe" if sys.platform == "win32" else "bin/python")
 
