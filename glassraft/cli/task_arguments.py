@@ -165,6 +165,8 @@ def _annotation_json_types(annotation: Any) -> JsonTypes:
         return _annotation_json_types(annotation.__supertype__)
     if annotation is None:
         return frozenset((type(None),))
+    if type(annotation).__name__.lower() == "sentinel":  # typing_extensions may have its own class.
+        return frozenset()
     if annotation in (Any, object, inspect.Parameter.empty) or isinstance(annotation, str | typing.TypeVar):
         return _ALL_JSON_TYPES
     if isinstance(annotation, type) and issubclass(annotation, enum.Enum):

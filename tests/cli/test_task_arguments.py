@@ -164,6 +164,15 @@ def function(value: {annotation}): ...
     assert parse_task_arguments(["5"], names["function"]) == [value]
 
 
+@pytest.mark.skipif(sys.version_info < (3, 15), reason="Python 3.14 has no sentinels")
+def test_sentinel_in_a_union_admits_no_text() -> None:
+    names: dict[str, Any] = {}
+    exec("UNSET = sentinel('UNSET')\ndef function(delete: bool | UNSET = UNSET): ...", names)
+    assert parse_task_arguments(["False"], names["function"]) == [False]
+    with pytest.raises(BadArgument, match="delete must be"):
+        parse_task_arguments(["no"], names["function"])
+
+
 def test_text_after_a_label_in_brackets_is_not_json() -> None:
     assert parse_task_arguments(["[URGENT] call"], None) == ["[URGENT] call"]
     with pytest.raises(BadArgument, match="invalid JSON"):
