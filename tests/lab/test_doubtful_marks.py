@@ -213,6 +213,25 @@ def test_archives_of_the_class_and_of_documents_are_not_students(tmp_path, folde
     assert (len(submissions), ignored) == (1, [tmp_path / name for name in archives])
 
 
+@pytest.mark.parametrize("member", ["../my_raft.py", "./my_raft.py", "../../lab/./my_raft.py"])
+def test_solution_that_was_zipped_by_a_relative_path_is_found(tmp_path, member):
+    write_files(tmp_path, {"a/lab.zip": zip_files({member: DRAFT})})
+    [work], _ = find_submissions(tmp_path)
+    assert [file.source for file in work.candidates] == [DRAFT.encode()]
+
+
+@pytest.mark.parametrize("name", ["lab.tar.zst", "lab.tzst", "lab.txz", "lab.tbz2"])
+def test_tar_archive_gets_no_mark_whatever_its_compression(grade_class, name):
+    assert grade_class({f"a/{name}": "?"})["a"]["mark"] == ""
+
+
+def test_python_that_is_older_than_the_students_grades_no_class(tmp_path, monkeypatch, capsys):
+    monkeypatch.setattr("glassraft.lab.commands.grade_class.STUDENTS_PYTHON", (3, 99))
+    write_files(tmp_path, {"ada.py": REFERENCE})
+    assert cli.main(["class", str(tmp_path)]) == 2
+    assert "Python 3.99" in capsys.readouterr().err
+
+
 def test_zip_is_searched_like_a_directory(tmp_path):
     zipped = {"my_raft.py": DRAFT, "my_raft.py~": f"{DRAFT}old = 1", "final.txt": f"{DRAFT}new = 1", "a.md": REFERENCE}
     write_files(tmp_path, {"a/lab.zip": zip_files(zipped), "a/report.zip": zip_files({"report.pdf": "?"})})
