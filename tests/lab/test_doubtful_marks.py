@@ -232,6 +232,46 @@ def test_python_that_is_older_than_the_students_grades_no_class(tmp_path, monkey
     assert "Python 3.99" in capsys.readouterr().err
 
 
+CHECKOUT = {
+    "glassraft/lab/skeleton.py": SKELETON_PATH.read_bytes(),
+    "glassraft/lab/reference.py": REFERENCE + "old = 1",
+    "tests/lab/solutions/literal.py": REFERENCE + "other = 1",
+    "tests/released/old.tar.xz": "?",
+    "docs/run.jsonl.gz": "?",
+    "cluster.py": "pass",
+    "venv/pyvenv.cfg": "",
+    "venv/share/man/x.1.gz": "?",
+}
+
+
+@pytest.mark.parametrize("is_zipped", [False, True])
+@pytest.mark.parametrize("root", ["", "raft-main/"])
+@pytest.mark.parametrize("name", ["lab/my_raft.py", "lab/final.py", "tests/my_raft.py", "glassraft/lab/skeleton.py"])
+@pytest.mark.sampled(5)
+def test_files_of_glassraft_and_of_a_virtual_environment_are_not_the_students(tmp_path, is_zipped, root, name):
+    files = {root + path: text for path, text in (CHECKOUT | {name: DRAFT}).items()}
+    write_files(tmp_path / "ada", {"all.zip": zip_files(files)} if is_zipped else files)
+    [work], _ = find_submissions(tmp_path)
+    assert ([file.source for file in work.candidates], work.unopened) == ([DRAFT.encode()], [])
+
+
+def test_skeleton_in_a_checkout_earns_nothing(grade_class):
+    files = CHECKOUT | {"lab/my_raft.py": SKELETON_PATH.read_bytes()}
+    assert grade_class({f"ben/{path}": text for path, text in files.items()})["ben"]["mark"] == "0.0"
+
+
+def test_class_that_is_assigned_to_raft_is_a_solution(grade_class):
+    renamed = REFERENCE.replace("class Raft(", "class MyRaft(") + "\nRaft = MyRaft\n"
+    assert grade_class({"a/my_raft.py": SKELETON_PATH.read_bytes(), "a/final.py": renamed})["a"]["mark"] == "20.0"
+
+
+@pytest.mark.parametrize("name", ["report.txt", "my_raft.py.orig"])
+def test_text_that_is_not_python_does_not_compete_with_a_solution(tmp_path, name):
+    write_files(tmp_path, {"a/my_raft.py": DRAFT, f"a/{name}": "<<<<<<< I wrote this:\nclass Raft(Node):\n"})
+    [work], _ = find_submissions(tmp_path)
+    assert [file.name for file in work.candidates] == ["my_raft.py"]
+
+
 def test_zip_is_searched_like_a_directory(tmp_path):
     zipped = {"my_raft.py": DRAFT, "my_raft.py~": f"{DRAFT}old = 1", "final.txt": f"{DRAFT}new = 1", "a.md": REFERENCE}
     write_files(tmp_path, {"a/lab.zip": zip_files(zipped), "a/report.zip": zip_files({"report.pdf": "?"})})
