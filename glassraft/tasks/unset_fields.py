@@ -38,18 +38,6 @@ def mark_unset_fields(stored: Any, value: Any, schema: AnnotationSchema) -> None
     walk(stored, value, mark, schema, skips_scalars=True)
 
 
-def omit_unset_fields_from_text(stored: Any, sparse: Any) -> Any:
-    """Return `stored` with the strings of `sparse`, which is the same value's JSON form without its unset fields.
-
-    They differ in the text of a `Json[...]` field. That text is parsed by pydantic alone, so it cannot carry a list.
-    """
-    if type(stored) is dict and type(sparse) is dict:
-        return {key: omit_unset_fields_from_text(part, sparse.get(key)) for key, part in stored.items()}
-    if type(stored) is list and type(sparse) is list and len(stored) == len(sparse):
-        return list(map(omit_unset_fields_from_text, stored, sparse, strict=True))
-    return sparse if type(stored) is str and type(sparse) is str else stored
-
-
 def set_defaults_aside(stored: Any, value: Any, schema: AnnotationSchema, kinds: tuple[type, ...]) -> None:
     """Move the constant defaults of the given classes in `stored` to where the receiver will not validate them."""
 

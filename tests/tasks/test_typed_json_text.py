@@ -75,13 +75,7 @@ def test_text_that_loses_nothing_is_accepted(annotation, value, expected):
 
 
 @pytest.mark.parametrize("send", [send_argument, send_result])
-def test_unset_fields_stay_unset(send):
-    webhook = make_webhook(Order)
-    received = send(make_codec(webhook), webhook(body='{"total": 100}'))
-    assert received.model_dump(exclude_unset=True) == {"body": {"total": 100}}
-
-
-def test_unset_field_that_the_receiver_cannot_reproduce_is_rejected():
+def test_unset_field_keeps_the_senders_value(send):
     webhook = make_webhook(StampedOrder)
-    with pytest.raises(BadArgument, match=r"body\.id would change"):
-        send_argument(make_codec(webhook), webhook(body='{"total": 100}'))
+    sent = webhook(body='{"total": 100}')
+    assert send(make_codec(webhook), sent).body.id == sent.body.id
