@@ -164,6 +164,15 @@ def function(value: {annotation}): ...
     assert parse_task_arguments(["5"], names["function"]) == [value]
 
 
+@pytest.mark.parametrize(
+    "annotation", ["Optional[UserId]", "Annotated[UserId, 'text']", "Literal[User.ADA]", "UserId, x: f'{1}' = 1"]
+)
+def test_annotation_with_an_undefined_name_counts_as_unknown(annotation: str) -> None:
+    names: dict[str, Any] = {}
+    exec(f"from typing import *\ndef function(value: {annotation}): ...", names)
+    assert parse_task_arguments(["42"], names["function"]) == [42]
+
+
 @pytest.mark.skipif(sys.version_info < (3, 15), reason="Python 3.14 has no sentinels")
 def test_sentinel_in_a_union_admits_no_text() -> None:
     names: dict[str, Any] = {}

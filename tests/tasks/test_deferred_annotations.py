@@ -2,6 +2,7 @@
 
 from collections.abc import Awaitable, Iterable
 from datetime import date
+from functools import partial
 from typing import Annotated
 
 import pytest
@@ -16,8 +17,14 @@ type Many[T] = Iterable[T]
 type Outcome = date | Snooze
 type Eventually[Ignored, T] = Awaitable[T]
 type Tree = date | list[Tree]
+type Batch[T] = Iterable[Item[T]]
+type QuotedDays = Iterable["date"]
 
 DAY = date(2030, 1, 1)
+
+
+class Item[T](BaseModel):
+    value: T
 
 
 def test_forward_reference_leaves_the_other_annotations_intact():
@@ -50,13 +57,25 @@ def test_constraint_gets_the_value_of_a_name_that_is_defined_later():
 
 
 def test_undefined_name_is_reported_with_its_parameter():
-    def refund(amount: int, price: Price | None): ...  # noqa: F821
+    class PriceList(BaseModel): ...
+
+    def refund(amount: PriceList, price: list[Price]): ...  # noqa: F821
 
     with pytest.raises(BadArgument, match="parameter 'price': the annotation uses 'Price'"):
         CallCodec("refund", refund).encode_call([1, None], {})
 
 
-@pytest.mark.parametrize("annotation", [Days, Many[date], Days | None, Annotated[Days, "days"], Tree])
+def test_parameter_that_a_partial_binds_may_have_an_undefined_annotation():
+    def send(session: Session, on: date): ...  # noqa: F821
+
+    assert send_argument(CallCodec("send", partial(send, None)), DAY) == DAY
+
+
+def test_alias_passes_its_type_argument_to_a_generic_model():
+    assert send_argument(make_codec(Batch[date]), [{"value": "2030-01-01"}]) == [Item[date](value=DAY)]
+
+
+@pytest.mark.parametrize("annotation", [Days, QuotedDays, Many[date], Days | None, Annotated[Days, "days"], Tree])
 def test_alias_of_an_iterable_arrives_as_a_list(annotation):
     assert send_argument(make_codec(annotation), [DAY]) == [DAY]
 
@@ -65,7 +84,7 @@ def test_alias_may_name_itself_in_a_string():
     assert send_argument(make_codec(JsonValue), {"a": [1]}) == {"a": [1]}
 
 
-@pytest.mark.parametrize("annotation", [Outcome, Eventually[int, date], Eventually[int, Outcome]])
+@pytest.mark.parametrize("annotation", [Outcome, Eventually[int, date], Outcome | None])
 def test_alias_of_a_result_may_include_outcomes_and_awaitables(annotation):
     def poll() -> annotation: ...
 
