@@ -207,7 +207,7 @@ def test_archive_counts_alone_and_next_to_the_directory_of_its_name(grade_class)
 @pytest.mark.parametrize("folder", ["", "class/"])
 @pytest.mark.parametrize("solution", ["ada.py", "ada/my_raft.py", "ada_7_90_my_raft.py"])
 def test_archives_of_the_class_and_of_documents_are_not_students(tmp_path, folder, solution):
-    archives = {"all.zip": zip_files({folder + solution: DRAFT}), "handout.zip": zip_files({"lab.pdf": "?"})}
+    archives = {"all.zip": zip_files({folder + solution: REFERENCE}), "handout.zip": zip_files({"lab.pdf": "?"})}
     write_files(tmp_path, {solution: REFERENCE, **archives})
     submissions, ignored = find_submissions(tmp_path)
     assert (len(submissions), ignored) == (1, [tmp_path / name for name in archives])
@@ -237,7 +237,7 @@ CHECKOUT = {
     "glassraft/lab/reference.py": REFERENCE + "old = 1",
     "tests/lab/solutions/literal.py": REFERENCE + "other = 1",
     "tests/released/old.tar.xz": "?",
-    "docs/run.jsonl.gz": "?",
+    "tests/gui/run.jsonl.gz": "?",
     "cluster.py": "pass",
     "venv/pyvenv.cfg": "",
     "venv/share/man/x.1.gz": "?",
@@ -246,7 +246,9 @@ CHECKOUT = {
 
 @pytest.mark.parametrize("is_zipped", [False, True])
 @pytest.mark.parametrize("root", ["", "raft-main/"])
-@pytest.mark.parametrize("name", ["lab/my_raft.py", "lab/final.py", "tests/my_raft.py", "glassraft/lab/skeleton.py"])
+@pytest.mark.parametrize(
+    "name", ["lab/my_raft.py", "examples/final.py", "tests/my_raft.py", "glassraft/lab/skeleton.py"]
+)
 @pytest.mark.sampled(5)
 def test_files_of_glassraft_and_of_a_virtual_environment_are_not_the_students(tmp_path, is_zipped, root, name):
     files = {root + path: text for path, text in (CHECKOUT | {name: DRAFT}).items()}
@@ -255,9 +257,33 @@ def test_files_of_glassraft_and_of_a_virtual_environment_are_not_the_students(tm
     assert ([file.source for file in work.candidates], work.unopened) == ([DRAFT.encode()], [])
 
 
-def test_skeleton_in_a_checkout_earns_nothing(grade_class):
-    files = CHECKOUT | {"lab/my_raft.py": SKELETON_PATH.read_bytes()}
-    assert grade_class({f"ben/{path}": text for path, text in files.items()})["ben"]["mark"] == "0.0"
+@pytest.mark.parametrize("skeleton", ["lab/my_raft.py", "glassraft/lab/skeleton.py"])
+def test_checkout_without_a_solution_is_graded_by_its_skeleton(tmp_path, skeleton):
+    write_files(tmp_path / "ben", CHECKOUT | {skeleton: SKELETON_PATH.read_bytes()})
+    [work], _ = find_submissions(tmp_path)
+    assert [file.name for file in work.candidates] == [skeleton]
+
+
+def test_loose_solution_does_not_hide_an_archive_with_the_same_file_name(tmp_path):
+    write_files(tmp_path, {"my_raft.py": REFERENCE, "ada.zip": zip_files({"my_raft.py": DRAFT})})
+    assert [work.name for work in find_submissions(tmp_path)[0]] == ["ada", "my_raft"]
+
+
+def test_download_that_is_still_packed_is_not_one_student(tmp_path, capsys):
+    write_files(tmp_path, {"submissions.zip": zip_files({"ada_7_90_x.py": DRAFT, "bob_8_91_x.py": IMPORTER + DRAFT})})
+    assert cli.main(["class", str(tmp_path)]) == 2
+    assert "unpack" in capsys.readouterr().err
+
+
+def test_archive_with_one_name_that_resembles_a_download_is_a_students(tmp_path):
+    write_files(tmp_path, {"ada.zip": zip_files({"raft_2_1_final.py": DRAFT})})
+    assert [work.name for work in find_submissions(tmp_path)[0]] == ["ada"]
+
+
+def test_script_that_only_renames_the_class_is_not_a_solution(tmp_path):
+    write_files(tmp_path, {"a/my_raft.py": DRAFT, "a/test_mine.py": "from my_raft import Raft as R\nRaft = R\n"})
+    [work], _ = find_submissions(tmp_path)
+    assert [file.name for file in work.candidates] == ["my_raft.py"]
 
 
 def test_class_that_is_assigned_to_raft_is_a_solution(grade_class):

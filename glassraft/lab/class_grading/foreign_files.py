@@ -6,23 +6,27 @@ from typing import Final
 
 GENERATED_DIRECTORIES: Final = ("__MACOSX", "__pycache__", "site-packages")
 
-_FOREIGN_DIRECTORIES_BY_MARKER: Final = {
-    PurePath("glassraft/lab/skeleton.py"): ("glassraft", "tests", "docs", "examples"),
+_FOREIGN_PATHS_BY_MARKER: Final = {
+    PurePath("glassraft/lab/skeleton.py"): (
+        "tests",
+        "glassraft/lab/reference.py",
+        "glassraft/lab/reference_snapshots.py",
+    ),
     PurePath("pyvenv.cfg"): ("share",),
 }
-"""A file that marks a copy of Glassraft or a virtual environment, and the directories that came with it."""
+"""A file that marks a copy of Glassraft or a virtual environment, and where these have solutions or archives."""
 
 
 def find_foreign_files(paths: Collection[Path]) -> set[Path]:
     """Return the paths that are editors' backups of others, or part of Glassraft or of a virtual environment."""
     known = set(paths)
     backups = {path for path in paths if path.name.endswith("~") and path.parent / path.name[:-1] in known}
-    directories = set(_find_foreign_directories(paths))
-    return backups | {path for path in paths if directories and not directories.isdisjoint(path.parents)}
+    roots = set(_find_foreign_roots(paths))
+    return backups | {path for path in paths if roots and not roots.isdisjoint((path, *path.parents))}
 
 
-def _find_foreign_directories(paths: Collection[Path]) -> Iterable[Path]:
-    for marker, names in _FOREIGN_DIRECTORIES_BY_MARKER.items():
+def _find_foreign_roots(paths: Collection[Path]) -> Iterable[Path]:
+    for marker, names in _FOREIGN_PATHS_BY_MARKER.items():
         depth = len(marker.parts)
         for path in paths:
             if path.parts[-depth:] == marker.parts:
