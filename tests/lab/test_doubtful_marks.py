@@ -280,14 +280,21 @@ def test_archive_with_one_name_that_resembles_a_download_is_a_students(tmp_path)
     assert [work.name for work in find_submissions(tmp_path)[0]] == ["ada"]
 
 
+def test_archive_with_dated_files_is_a_students(tmp_path):
+    files = {"raft_2027_01_05.py": DRAFT, "backup_2027_01_03.py": IMPORTER + DRAFT}
+    write_files(tmp_path, {"ada.zip": zip_files(files)})
+    assert [work.name for work in find_submissions(tmp_path)[0]] == ["ada"]
+
+
 def test_script_that_only_renames_the_class_is_not_a_solution(tmp_path):
     write_files(tmp_path, {"a/my_raft.py": DRAFT, "a/test_mine.py": "from my_raft import Raft as R\nRaft = R\n"})
     [work], _ = find_submissions(tmp_path)
     assert [file.name for file in work.candidates] == ["my_raft.py"]
 
 
-def test_class_that_is_assigned_to_raft_is_a_solution(grade_class):
-    renamed = REFERENCE.replace("class Raft(", "class MyRaft(") + "\nRaft = MyRaft\n"
+@pytest.mark.parametrize("ending", ["Raft = MyRaft", "Raft: type = MyRaft", "Last = MyRaft\nRaft = Last"])
+def test_class_that_is_assigned_to_raft_is_a_solution(grade_class, ending):
+    renamed = REFERENCE.replace("class Raft(", "class MyRaft(") + f"\n{ending}\n"
     assert grade_class({"a/my_raft.py": SKELETON_PATH.read_bytes(), "a/final.py": renamed})["a"]["mark"] == "20.0"
 
 
