@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 
+from glassraft.lab.commands.grade_class import STUDENTS_PYTHON
 from tests import __main__ as runner
 from tests import ordinary_user
 from tests.support.missing_packages import find_missing_package
@@ -58,6 +59,7 @@ def test_package_lock_and_images_have_the_same_python() -> None:
     version = (ROOT / ".python-version").read_text("utf-8").strip()
     assert f'requires-python = ">={version}"' in (ROOT / "pyproject.toml").read_text("utf-8")
     assert version == "{}.{}".format(*runner.NEWEST_LOCKED_PYTHON)
+    assert version == "{}.{}".format(*STUDENTS_PYTHON)
     for file in (".github/workflows/tests.yml", "deploy/Containerfile"):
         assert re.findall(r"python:(3\.\d+)", (ROOT / file).read_text("utf-8")) == [version]
 
