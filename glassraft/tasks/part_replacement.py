@@ -15,6 +15,7 @@ from numbers import Integral
 from typing import Any, Final
 
 from pydantic import BaseModel
+from pydantic.dataclasses import is_pydantic_dataclass
 
 from glassraft.tasks.real_numbers import to_builtin_number
 from glassraft.tasks.value_parts import JSON_SCALAR_TYPES, get_fields
@@ -94,6 +95,17 @@ def rewind_iterators(value: Any) -> Any:
         return iter([rewind_iterators(each) for each in part]) if type(part) is ReadItems else part
 
     return replace_parts(value, rewind, in_fields=True)
+
+
+def keep_items_as_lists(value: Any) -> Any:
+    """Return a result of `read_iterators` with plain lists, except in pydantic's classes, which expect iterators."""
+
+    def keep(part: Any) -> Any:
+        if isinstance(part, BaseModel) or is_pydantic_dataclass(type(part)):
+            return rewind_iterators(part)
+        return list(part) if type(part) is ReadItems else part
+
+    return replace_parts(value, keep, in_fields=True)
 
 
 def can_be_read_only_once(value: Any) -> bool:

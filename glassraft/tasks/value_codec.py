@@ -21,9 +21,11 @@ from pydantic_core import ErrorDetails, PydanticSerializationError, to_json
 from glassraft.errors import BadArgument
 from glassraft.jobqueue.canonical_json import encode_in_order
 from glassraft.tasks.annotation_schema import AnnotationSchema
+from glassraft.tasks.annotations import contains_generator
 from glassraft.tasks.part_replacement import (
     ReadItems,
     can_be_read_only_once,
+    keep_items_as_lists,
     read_iterators,
     replace_if_inexact,
     replace_large_integer,
@@ -60,9 +62,10 @@ _KEY_REMEDY: Final = "JSON keys are strings, so use an IntEnum, a StrEnum or a l
 class ValueCodec:
     """The converter for one annotation. Its methods raise `BadArgument` with the reason, but not the value."""
 
-    def __init__(self, adapter: TypeAdapter[Any]) -> None:
+    def __init__(self, adapter: TypeAdapter[Any], annotation: Any = Any) -> None:
         self._adapter = adapter
         self._schema = AnnotationSchema(adapter.core_schema)
+        self._has_generators = self._schema.has_iterators and contains_generator(annotation)
 
     def encode(self, value: Any) -> Any:
         """Return the JSON form of a value."""
@@ -87,7 +90,9 @@ class ValueCodec:
             value = self._validate_json(stored)
             if self._schema.has_fields:
                 restore_unset_fields(stored, value, self._schema)
-            return rewind_iterators(value) if self._schema.has_iterators else value
+            if self._has_generators:
+                return rewind_iterators(value)
+            return keep_items_as_lists(value) if self._schema.has_iterators else value
 
     def _make_readable(self, part: Any) -> Any:
         """Return the items of an iterator or a web form, which pydantic cannot read twice, or misreads."""
