@@ -116,6 +116,8 @@ def test_dropped_file_is_opened_and_a_dropped_script_runs_on_it_until_it_is_edit
     expect(page.locator(".lab-failing-line")).to_contain_text("1 / 0")
     expect(page.locator("#lab-picture-outdated")).to_be_hidden()
     write(page, REFERENCE)
+    expect(page.locator("#lab-picture-outdated")).to_be_visible()
+    assert page.locator(".lab-failing-line").count() == 0
     press(page, "Restart the playground")
     expect(page.locator("#lab-picture-outdated")).to_be_hidden()
     wait_for_text_in_picture(page, "invariants hold")

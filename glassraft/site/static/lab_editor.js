@@ -15,12 +15,14 @@ const colours = cm.HighlightStyle.define([
 const setFailingLine = cm.StateEffect.define();
 const failingLineStyle = cm.Decoration.line({ class: "lab-failing-line" });
 
-/** The position of the marked line, or null. It follows the line while the text is edited. */
+/** The position of the marked line, or null. It follows the line while the text is edited, until it is deleted. */
 const failingLine = cm.StateField.define({
   create: () => null,
   update(position, { changes, effects }) {
     const effect = effects.find((each) => each.is(setFailingLine));
-    return effect ? effect.value : position === null ? null : changes.mapPos(position, 1);
+    if (effect) return effect.value;
+    if (position === null || changes.touchesRange(position) === "cover") return null;
+    return changes.mapPos(position, 1);
   },
 });
 
