@@ -286,13 +286,23 @@ def test_archive_with_dated_files_is_a_students(tmp_path):
     assert [work.name for work in find_submissions(tmp_path)[0]] == ["ada"]
 
 
-def test_script_that_only_renames_the_class_is_not_a_solution(tmp_path):
-    write_files(tmp_path, {"a/my_raft.py": DRAFT, "a/test_mine.py": "from my_raft import Raft as R\nRaft = R\n"})
+@pytest.mark.parametrize(
+    "script",
+    [
+        "from my_raft import Raft as R\nRaft = R\n",
+        "import my_raft\nRaft = my_raft.Raft\nclass TestVote: ...\n",
+        '"""\nRaft: my Experiment with timeouts\n"""\nclass Experiment: ...\n',
+    ],
+)
+def test_script_that_only_mentions_the_class_is_not_a_solution(tmp_path, script):
+    write_files(tmp_path, {"a/my_raft.py": DRAFT, "a/test_mine.py": script})
     [work], _ = find_submissions(tmp_path)
     assert [file.name for file in work.candidates] == ["my_raft.py"]
 
 
-@pytest.mark.parametrize("ending", ["Raft = MyRaft", "Raft: type = MyRaft", "Last = MyRaft\nRaft = Last"])
+@pytest.mark.parametrize(
+    "ending", ["Raft = MyRaft", "Raft: type = MyRaft", "Last = MyRaft\nRaft = Last", "Raft = (MyRaft)"]
+)
 def test_class_that_is_assigned_to_raft_is_a_solution(grade_class, ending):
     renamed = REFERENCE.replace("class Raft(", "class MyRaft(") + f"\n{ending}\n"
     assert grade_class({"a/my_raft.py": SKELETON_PATH.read_bytes(), "a/final.py": renamed})["a"]["mark"] == "20.0"
