@@ -53,7 +53,8 @@ def replace_parts(value: Any, replace: Callable[[Any], Any], *, in_fields: bool)
         fields = _get_loaded_fields(part) if in_fields else {}
         items = replace_all(fields.values()) if fields else None
         if items is not None:
-            part = copy.copy(part)
+            # A `RootModel` would also copy its root, which fails for an iterator.
+            part = BaseModel.__copy__(part) if isinstance(part, BaseModel) else copy.copy(part)
             for name, item in zip(fields, items, strict=True):
                 if item is not fields[name]:
                     object.__setattr__(part, name, item)  # The class may be frozen.

@@ -72,9 +72,15 @@ def test_iterable_arrives_as_a_list_in_any_position(send, annotation, value):
         (Iterable[Generator[int]], [[1, 2]], itemgetter(0)),
         (StreamRow, {"ids": [1, 2]}, itemgetter("ids")),
         (Model, {"ids": [1, 2]}, attrgetter("ids")),
+        (pydantic.RootModel[Iterable[int]], [1, 2], attrgetter("root")),
         (ValidatedGroup, {"ids": [1, 2]}, attrgetter("ids")),
     ],
 )
 def test_generator_or_field_that_pydantic_makes_lazy_arrives_as_an_iterator(annotation, value, select):
     received = select(send_argument(make_codec(annotation), value))
     assert (next(received), list(received)) == (1, [2])
+
+
+def test_root_model_of_an_iterable_keeps_its_items():
+    ids = pydantic.RootModel[Iterable[int]]
+    assert list(send_argument(make_codec(ids), ids([1, 2])).root) == [1, 2]
