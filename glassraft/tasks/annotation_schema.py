@@ -19,8 +19,6 @@ class AnnotationSchema:
         self.has_iterators = "generator" in kinds
         self.has_json_text = "json" in kinds
         """Whether pydantic parses a string as JSON, as it does for `Json[Order]`."""
-        self.has_factories = any(node.get("default_factory") not in (None, list, dict, set) for node in nodes)
-        """Whether a default may be another value each time that it is computed."""
         self.classes = {node["cls"] for node in nodes if node["type"] == "is-instance"}
         """The classes that the annotation requires by name, such as `defaultdict`."""
         self.has_base64 = any(map(_is_base64_decoder, nodes))

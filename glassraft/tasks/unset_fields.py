@@ -54,18 +54,6 @@ def set_defaults_aside(stored: Any, value: Any, schema: AnnotationSchema, kinds:
     walk(stored, value, move, schema, skips_scalars=True)
 
 
-def omit_unset_fields_from_text(stored: Any, sparse: Any) -> Any:
-    """Return `stored` with the strings of `sparse`, which is the same value's JSON form without its unset fields.
-
-    They differ in the text of a `Json[...]` field, which `set_defaults_aside` cannot change.
-    """
-    if type(stored) is dict and type(sparse) is dict:
-        return {key: omit_unset_fields_from_text(part, sparse.get(key)) for key, part in stored.items()}
-    if type(stored) is list and type(sparse) is list and len(stored) == len(sparse):
-        return list(map(omit_unset_fields_from_text, stored, sparse, strict=True))
-    return sparse if type(stored) is str and type(sparse) is str else stored
-
-
 def restore_unset_fields(stored: Any, value: Any, schema: AnnotationSchema) -> None:
     """Mark the fields in `value` as unset that `stored`, from which it was built, lists.
 

@@ -32,12 +32,7 @@ from glassraft.tasks.part_replacement import (
     replace_parts,
     rewind_iterators,
 )
-from glassraft.tasks.unset_fields import (
-    mark_unset_fields,
-    omit_unset_fields_from_text,
-    restore_unset_fields,
-    set_defaults_aside,
-)
+from glassraft.tasks.unset_fields import mark_unset_fields, restore_unset_fields, set_defaults_aside
 from glassraft.tasks.value_changes import BASE64_REMEDY, check_nothing_lost, check_same_union_members, check_unchanged
 from glassraft.tasks.value_parts import JSON_SCALAR_TYPES, ValueChanged, remove_marks
 from glassraft.util.multi_value_mappings import to_plain_dict
@@ -157,31 +152,20 @@ class ValueCodec:
             for by_alias, invalid in _OTHER_FORMS:
                 with suppress(Exception):
                     return self._serialize(validated, by_alias=by_alias, invalid_defaults=invalid)
-            if self._schema.has_json_text and not self._schema.has_factories:
-                for by_alias, invalid in ((True, ()), *_OTHER_FORMS):
-                    with suppress(Exception):
-                        return self._serialize(validated, by_alias=by_alias, invalid_defaults=invalid, is_sparse=True)
             raise
 
-    def _serialize(
-        self, value: Any, *, by_alias: bool, invalid_defaults: tuple[type, ...] = (), is_sparse: bool = False
-    ) -> Any:
-        stored = self._dump(value, by_alias=by_alias)
-        if is_sparse:
-            stored = omit_unset_fields_from_text(stored, self._dump(value, by_alias=by_alias, exclude_unset=True))
+    def _serialize(self, value: Any, *, by_alias: bool, invalid_defaults: tuple[type, ...] = ()) -> Any:
+        source = rewind_iterators(value) if self._schema.has_iterators else value
+        try:
+            stored = self._adapter.dump_python(source, mode="json", by_alias=by_alias, round_trip=True, warnings=False)
+        except (TypeError, ValueError) as error:
+            raise BadArgument(f"the value cannot be converted to JSON: {error}") from None
         if invalid_defaults:
             set_defaults_aside(stored, value, self._schema, invalid_defaults)
         check_unchanged(value, self._validate_json(stored), self._schema)
         if self._schema.has_fields:
             mark_unset_fields(stored, value, self._schema)
         return stored
-
-    def _dump(self, value: Any, **options: Any) -> Any:
-        source = rewind_iterators(value) if self._schema.has_iterators else value
-        try:
-            return self._adapter.dump_python(source, mode="json", round_trip=True, warnings=False, **options)
-        except (TypeError, ValueError) as error:
-            raise BadArgument(f"the value cannot be converted to JSON: {error}") from None
 
     def _validate_json(self, stored: Any) -> Any:
         text = to_json(stored, inf_nan_mode="constants")

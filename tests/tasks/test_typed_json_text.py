@@ -82,15 +82,7 @@ def test_unset_field_keeps_the_senders_value(send):
 
 
 @pytest.mark.parametrize("send", [send_argument, send_result])
-@pytest.mark.parametrize("field", [(int, None), (str, Field(default="", min_length=3)), (float, float("inf"))])
-def test_default_that_is_not_valid_for_its_field_is_supplied_by_the_receiver(send, field):
-    webhook = make_webhook(create_model("Loose", __base__=Order, loose=field, tags=(list, Field(default_factory=list))))
-    sent = webhook(body='{"total": 100}')
-    assert send(make_codec(webhook), sent) == sent
-
-
-def test_invalid_default_is_rejected_if_the_receiver_would_run_a_factory_again():
-    day = date, Field(default_factory=date.today)
-    webhook = make_webhook(create_model("Loose", __base__=Order, seats=(int, None), day=day))
+def test_invalid_default_is_rejected_because_the_receivers_defaults_may_differ(send):
+    webhook = make_webhook(create_model("Loose", __base__=Order, seats=(int, None), region=(str, "eu")))
     with pytest.raises(BadArgument, match=r"body\.seats"):
-        send_argument(make_codec(webhook), webhook(body='{"total": 100}'))
+        send(make_codec(webhook), webhook(body='{"total": 100}'))
