@@ -301,7 +301,14 @@ def test_script_that_only_mentions_the_class_is_not_a_solution(tmp_path, script)
 
 
 @pytest.mark.parametrize(
-    "ending", ["Raft = MyRaft", "Raft: type = MyRaft", "Last = MyRaft\nRaft = Last", "Raft = (MyRaft)"]
+    "ending",
+    [
+        "Raft = MyRaft",
+        "Raft: type = MyRaft",
+        "Last = MyRaft\nRaft = Last",
+        "Raft = (\n    MyRaft\n)",
+        "def pick():\n    return MyRaft\nRaft = pick()",
+    ],
 )
 def test_class_that_is_assigned_to_raft_is_a_solution(grade_class, ending):
     renamed = REFERENCE.replace("class Raft(", "class MyRaft(") + f"\n{ending}\n"
