@@ -55,8 +55,11 @@ def replace_parts(value: Any, replace: Callable[[Any], Any], *, in_fields: bool)
         if items is not None:
             # A `RootModel` would also copy its root, which fails for an iterator.
             part = BaseModel.__copy__(part) if isinstance(part, BaseModel) else copy.copy(part)
+            extra = getattr(part, "__pydantic_extra__", None) or {}
             for name, item in zip(fields, items, strict=True):
-                if item is not fields[name]:
+                if name in extra:
+                    extra[name] = item
+                elif item is not fields[name]:
                     object.__setattr__(part, name, item)  # The class may be frozen.
         return part
 

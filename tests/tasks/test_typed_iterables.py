@@ -39,6 +39,10 @@ class Model(pydantic.BaseModel):
     ids: Iterable[int]
 
 
+class Series(pydantic.BaseModel, extra="allow"):
+    __pydantic_extra__: dict[str, Iterable[int]]
+
+
 @pydantic.dataclasses.dataclass
 class ValidatedGroup:
     ids: Iterable[int]
@@ -84,3 +88,9 @@ def test_generator_or_field_that_pydantic_makes_lazy_arrives_as_an_iterator(anno
 def test_root_model_of_an_iterable_keeps_its_items():
     ids = pydantic.RootModel[Iterable[int]]
     assert list(send_argument(make_codec(ids), ids([1, 2])).root) == [1, 2]
+
+
+@pytest.mark.parametrize("create", [Series, dict])
+def test_extra_field_of_a_model_keeps_its_items(create):
+    received = send_argument(make_codec(Series), create(ids=[1, 2]))
+    assert received.model_dump(mode="json") == {"ids": [1, 2]}
