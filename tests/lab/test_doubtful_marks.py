@@ -306,6 +306,7 @@ def test_script_that_only_mentions_the_class_is_not_a_solution(tmp_path, script)
         "Raft = MyRaft",
         "Raft: type = MyRaft",
         "Last = MyRaft\nRaft = Last",
+        "Raft = reference.Raft if False else MyRaft",
         "Raft = (\n    MyRaft\n)",
         "def pick():\n    return MyRaft\nRaft = pick()",
     ],
