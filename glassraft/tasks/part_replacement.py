@@ -55,7 +55,7 @@ def replace_parts(value: Any, replace: Callable[[Any], Any], *, in_fields: bool)
         if items is not None:
             # A `RootModel` would also copy its root, which fails for an iterator.
             part = BaseModel.__copy__(part) if isinstance(part, BaseModel) else copy.copy(part)
-            extra = getattr(part, "__pydantic_extra__", None) or {}
+            extra = (part.__pydantic_extra__ or {}) if isinstance(part, BaseModel) else {}
             for name, item in zip(fields, items, strict=True):
                 if name in extra:
                     extra[name] = item

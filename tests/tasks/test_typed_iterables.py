@@ -94,3 +94,16 @@ def test_root_model_of_an_iterable_keeps_its_items():
 def test_extra_field_of_a_model_keeps_its_items(create):
     received = send_argument(make_codec(Series), create(ids=[1, 2]))
     assert received.model_dump(mode="json") == {"ids": [1, 2]}
+
+
+def test_dataclass_that_delegates_to_a_model_leaves_that_model_unchanged():
+    @dataclass
+    class Wrapper:
+        ids: Iterable[int]
+
+        def __getattr__(self, name):
+            return getattr(wrapped, name) if name == "__pydantic_extra__" else object.__getattribute__(self, name)
+
+    wrapped = pydantic.create_model("Open", __config__={"extra": "allow"})(ids="theirs")
+    assert send_argument(make_codec(Wrapper), Wrapper([1, 2])) == Wrapper([1, 2])
+    assert wrapped.ids == "theirs"
