@@ -52,18 +52,28 @@ def replace_parts(value: Any, replace: Callable[[Any], Any], *, in_fields: bool)
             return part if items is None else _rebuild(part, items)
         fields = _get_loaded_fields(part) if in_fields else {}
         items = replace_all(fields.values()) if fields else None
-        if items is not None:
-            # A `RootModel` would also copy its root, which fails for an iterator.
-            part = BaseModel.__copy__(part) if isinstance(part, BaseModel) else copy.copy(part)
-            extra = (part.__pydantic_extra__ or {}) if isinstance(part, BaseModel) else {}
-            for name, item in zip(fields, items, strict=True):
-                if name in extra:
-                    extra[name] = item
-                elif item is not fields[name]:
-                    object.__setattr__(part, name, item)  # The class may be frozen.
-        return part
+        if items is None:
+            return part
+        changes = {name: item for name, item in zip(fields, items, strict=True) if item is not fields[name]}
+        return _copy_with_fields(part, changes)
 
     return visit(value)
+
+
+def _copy_with_fields(record: Any, changes: Mapping[str, Any]) -> Any:
+    """Return a copy of a model or dataclass in which some fields have other values."""
+    if isinstance(record, BaseModel):
+        copied = BaseModel.__copy__(record)  # A `RootModel` would also copy its root, which fails for an iterator.
+        extra = copied.__pydantic_extra__ or {}
+    else:
+        copied = copy.copy(record)
+        extra = {}
+    for name, item in changes.items():
+        if name in extra:
+            extra[name] = item
+        else:
+            object.__setattr__(copied, name, item)  # The class may be frozen.
+    return copied
 
 
 def _rebuild(container: Any, items: Iterable[Any]) -> Any:
