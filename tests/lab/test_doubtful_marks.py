@@ -292,6 +292,10 @@ def test_archive_with_dated_files_is_a_students(tmp_path):
         "from my_raft import Raft as R\nRaft = R\n",
         "import my_raft\nRaft = my_raft.Raft\nclass TestVote: ...\n",
         '"""\nRaft: my Experiment with timeouts\n"""\nclass Experiment: ...\n',
+        "import my_raft\nRaft = traced(my_raft.Raft)\nclass TestVote: ...\n",
+        "import my_raft\nRaft = getattr(my_raft, 'Raft')\nclass TestVote: ...\n",
+        "import my_raft\nRaft = my_raft.Raft; SIZE = 3\nclass Voter(Node):\n    def on_request_vote(self, _): ...\n",
+        pytest.param(REFERENCE.replace("class Raft(Node", "from my_raft import Raft\nclass Spy(Raft"), id="subclass"),
     ],
 )
 def test_script_that_only_mentions_the_class_is_not_a_solution(tmp_path, script):
@@ -307,6 +311,10 @@ def test_script_that_only_mentions_the_class_is_not_a_solution(tmp_path, script)
         "Raft: type = MyRaft",
         "Last = MyRaft\nRaft = Last",
         "Raft = reference.Raft if False else MyRaft",
+        "Raft = MyRaft if True else reference.Raft",
+        "if True:\n    Raft = MyRaft",
+        "if True:\n    class Raft(MyRaft): ...",
+        "Raft, SIZE = MyRaft, 3",
         "Raft = (\n    MyRaft\n)",
         "def pick():\n    return MyRaft\nRaft = pick()",
     ],
@@ -314,6 +322,13 @@ def test_script_that_only_mentions_the_class_is_not_a_solution(tmp_path, script)
 def test_class_that_is_assigned_to_raft_is_a_solution(grade_class, ending):
     renamed = REFERENCE.replace("class Raft(", "class MyRaft(") + f"\n{ending}\n"
     assert grade_class({"a/my_raft.py": SKELETON_PATH.read_bytes(), "a/final.py": renamed})["a"]["mark"] == "20.0"
+
+
+def test_renamed_class_with_only_the_snapshot_handlers_is_a_solution(tmp_path):
+    renamed = SNAPSHOT_REFERENCE_PATH.read_text("utf-8").replace("class Raft(", "class Mine(") + "Raft = Mine\n"
+    write_files(tmp_path, {"a/my_raft.py": DRAFT, "a/final.py": renamed})
+    [work], _ = find_submissions(tmp_path)
+    assert [file.name for file in work.candidates] == ["my_raft.py", "final.py"]
 
 
 @pytest.mark.parametrize("name", ["report.txt", "my_raft.py.orig"])
