@@ -233,6 +233,8 @@ def test_closed_map_is_closed_to_the_same_attempt_to_other_jobs_and_to_scripts(a
         app.fan_out()
     with raises_fault("batch_closed"):
         app.fan_out()
+    with raises_fault("batch_closed"):
+        map(app.line, range(6), name="night")
     assert_ran_once(app)
 
 
