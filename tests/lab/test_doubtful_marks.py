@@ -21,6 +21,7 @@ from tests.lab.class_files import parse_csv, write_files
 from tests.lab.variants import REFERENCE
 
 DRAFT = REFERENCE.replace("if len(self.votes) >= self.majority", "if False")
+RENAMED = REFERENCE.replace("class Raft(", "class Mine(") + "\nRaft = Mine\n"
 IMPORTER = "from glassraft.lab.reference import Raft\n"
 
 
@@ -172,10 +173,11 @@ def test_unreadable_solution_has_no_mark_and_a_missing_one_has_0(grade_class):
     }
 
 
-def test_unopened_archive_empties_a_mark_that_it_could_raise(grade_class):
-    files = {"a/my_raft.py": DRAFT, "a/final.tar.gz": "?", "b/my_raft.py": REFERENCE, "b/logs.tar.gz": "?"}
-    rows = grade_class(files)
-    assert (rows["a"]["mark"], "final.tar.gz" in rows["a"]["doubt"]) == ("", True)
+@pytest.mark.parametrize("name", ["final.tar.gz", "final.py"])
+def test_unopened_file_empties_a_mark_that_it_could_raise(grade_class, name):
+    large = "#" * MAX_SOURCE_BYTES + REFERENCE
+    rows = grade_class({"a/my_raft.py": DRAFT, f"a/{name}": large, "b/my_raft.py": REFERENCE, f"b/{name}": large})
+    assert (rows["a"]["mark"], name in rows["a"]["doubt"]) == ("", True)
     assert (rows["b"]["mark"], rows["b"]["doubt"]) == ("20.0", "")
 
 
@@ -295,7 +297,9 @@ def test_archive_with_dated_files_is_a_students(tmp_path):
         "import my_raft\nRaft = traced(my_raft.Raft)\nclass TestVote: ...\n",
         "import my_raft\nRaft = getattr(my_raft, 'Raft')\nclass TestVote: ...\n",
         "import my_raft\nRaft = my_raft.Raft; SIZE = 3\nclass Voter(Node):\n    def on_request_vote(self, _): ...\n",
-        pytest.param(REFERENCE.replace("class Raft(Node", "from my_raft import Raft\nclass Spy(Raft"), id="subclass"),
+        "import final\nRaft = traced(final.Raft)\nclass TestVote: ...\n",
+        pytest.param("from my_raft import Raft as Base\n" + RENAMED.replace("(Node)", "(Base)"), id="tracing subclass"),
+        pytest.param(RENAMED.replace("\nRaft = ", "\nprint('Raft')  # Raft = "), id="not assigned"),
     ],
 )
 def test_script_that_only_mentions_the_class_is_not_a_solution(tmp_path, script):
@@ -324,9 +328,18 @@ def test_class_that_is_assigned_to_raft_is_a_solution(grade_class, ending):
     assert grade_class({"a/my_raft.py": SKELETON_PATH.read_bytes(), "a/final.py": renamed})["a"]["mark"] == "20.0"
 
 
-def test_renamed_class_with_only_the_snapshot_handlers_is_a_solution(tmp_path):
-    renamed = SNAPSHOT_REFERENCE_PATH.read_text("utf-8").replace("class Raft(", "class Mine(") + "Raft = Mine\n"
-    write_files(tmp_path, {"a/my_raft.py": DRAFT, "a/final.py": renamed})
+@pytest.mark.parametrize(
+    "source",
+    [
+        pytest.param(RENAMED + "def broken(\n", id="syntax error"),
+        pytest.param(f"{RENAMED}# Zoë\n".encode("cp1252", "replace"), id="not UTF-8"),
+        pytest.param("class Mine(Node):\n    def on_election_timeout(self): ...\nRaft = Mine\n", id="one handler"),
+        pytest.param(RENAMED.replace("Mine", "my_raft"), id="class my_raft"),
+        pytest.param(f"from my_raft import helper\n{RENAMED}", id="unused import"),
+    ],
+)
+def test_renamed_class_competes_with_a_draft(tmp_path, source):
+    write_files(tmp_path, {"a/my_raft.py": DRAFT, "a/final.py": source})
     [work], _ = find_submissions(tmp_path)
     assert [file.name for file in work.candidates] == ["my_raft.py", "final.py"]
 
