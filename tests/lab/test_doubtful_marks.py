@@ -299,6 +299,9 @@ def test_archive_with_dated_files_is_a_students(tmp_path):
         "import my_raft\nRaft = my_raft.Raft; SIZE = 3\nclass Voter(Node):\n    def on_request_vote(self, _): ...\n",
         "import final\nRaft = traced(final.Raft)\nclass TestVote: ...\n",
         pytest.param("from my_raft import Raft as Base\n" + RENAMED.replace("(Node)", "(Base)"), id="tracing subclass"),
+        "import my_raft as m\nRaft = m.Raft\ndef on_vote(): ...\n",
+        "from src.my_raft import (\n    Raft as R,\n)\nRaft = R\ndef on_vote(): ...\n",
+        "from raft import Raft\nnode: Raft = None\ndef on_click(cls=Raft, size=3): print('Raft: term =')\n",
         pytest.param(RENAMED.replace("\nRaft = ", "\nprint('Raft')  # Raft = "), id="not assigned"),
     ],
 )
@@ -336,6 +339,8 @@ def test_class_that_is_assigned_to_raft_is_a_solution(grade_class, ending):
         pytest.param("class Mine(Node):\n    def on_election_timeout(self): ...\nRaft = Mine\n", id="one handler"),
         pytest.param(RENAMED.replace("Mine", "my_raft"), id="class my_raft"),
         pytest.param(f"from my_raft import helper\n{RENAMED}", id="unused import"),
+        pytest.param(f"{RENAMED}'''Replaces my_raft.Raft.'''\n", id="mention"),
+        pytest.param(f"{RENAMED}if __name__ == '__main__':\n    from my_raft import Raft\n", id="guarded import"),
     ],
 )
 def test_renamed_class_competes_with_a_draft(tmp_path, source):
