@@ -65,7 +65,7 @@ def serve_sync_jobs(connection: Connection, shared_state: SharedJobState, pickle
     hooks.start_process(setup.initializer)
     pipe = RequestPipe(connection)
     with suppress(EOFError, OSError):
-        connection.send_bytes(setup.find_mismatch().encode(errors="replace"))
+        connection.send(setup.find_mismatch())
         for jobs in count(1):
             if (job := pipe.receive()) is None:
                 break
@@ -124,7 +124,7 @@ class _AsyncJobChildLoop:
     def serve(self) -> None:
         """Handle the worker's run and cancel messages until asked to exit."""
         self._event_loop.start(self._setup.initializer)
-        self._connection.send_bytes(self._setup.find_mismatch().encode(errors="replace"))
+        self._connection.send(self._setup.find_mismatch())
         while (message := _receive_message(self._connection)) is not None:
             self._handle_message(*message)
         self._event_loop.close()
