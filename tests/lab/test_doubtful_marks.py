@@ -322,6 +322,7 @@ def test_script_that_only_mentions_the_class_is_not_a_solution(tmp_path, script)
         "if True:\n    Raft = MyRaft",
         "if True:\n    class Raft(MyRaft): ...",
         "Raft, SIZE = MyRaft, 3",
+        "RaftNode = Raft = MyRaft",
         "Raft = (\n    MyRaft\n)",
         "def pick():\n    return MyRaft\nRaft = pick()",
     ],
