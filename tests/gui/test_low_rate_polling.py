@@ -5,6 +5,7 @@ import os
 import threading
 from collections import Counter
 from collections.abc import Iterator
+from contextlib import contextmanager
 from itertools import groupby
 from pathlib import Path
 from random import Random
@@ -267,29 +268,26 @@ def test_cpus_are_too_few_only_if_shared_with_local_nodes(
     assert has_too_few_cpus(hosts) == is_so
 
 
-@pytest.fixture
-def queues_under_load() -> Iterator[list[JobQueue]]:
-    """Yield a list. A background thread submits jobs continuously to every queue in it."""
-    queues: list[JobQueue] = []
+@contextmanager
+def submitting_continuously(queue: JobQueue) -> Iterator[None]:
+    """Submit jobs from a background thread, whose last call returns before the block ends."""
     stop = threading.Event()
 
     def submit() -> None:
         while not stop.wait(0.002):
-            for queue in list(queues):
-                queue.submit("busy")
+            queue.submit("busy")
 
     thread = threading.Thread(target=submit)
     thread.start()
-    yield queues
-    stop.set()
-    thread.join()
+    try:
+        yield
+    finally:
+        stop.set()
+        thread.join()
 
 
 def test_low_rate_on_real_cluster_ends_on_user_input_or_leader_kill(
-    make_cluster: MakeCluster,
-    open_window: OpenWindow,
-    queues_under_load: list[JobQueue],
-    monkeypatch: pytest.MonkeyPatch,
+    make_cluster: MakeCluster, open_window: OpenWindow, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(adaptive_poll_rate, "BUSY_CLUSTER_EVENT_BYTES_PER_S", 1)
     monkeypatch.setattr(adaptive_poll_rate, "FULL_RATE_POLLING_DURATION_S", 1.5)
@@ -302,8 +300,7 @@ def test_low_rate_on_real_cluster_ends_on_user_input_or_leader_kill(
     def is_low_rate() -> bool:
         return SLOW_POLLING_NOTICE in panel_texts(driver, "time")
 
-    with JobQueue(cluster.config.path) as queue:
-        queues_under_load.append(queue)
+    with JobQueue(cluster.config.path) as queue, submitting_continuously(queue):
         driver.wait_until(is_low_rate, 60)
         since, committed = model.now, model.commit_index
         driver.wait_until(lambda: is_low_rate() and model.commit_index > committed + 20 and model.now > since + 1, 60)
@@ -321,14 +318,17 @@ def test_low_rate_on_real_cluster_ends_on_user_input_or_leader_kill(
         killed = model.leader.id
         cluster.supervisor.kill(killed)
         driver.wait_until(lambda: model.leader is not None and model.leader.id != killed, 60)
-        assert any(each.text.startswith("votes for") and each.term == model.leader.term for each in model.sentences)
-        queues_under_load.clear()
+        term = model.leader.term
+        # Each node is polled separately, so the vote can arrive after the news of the leader.
         driver.wait_until(
-            lambda: (
-                model.metrics.submitted
-                and model.commit_index == fetch_node_status(cluster.config, model.leader.id)["commit_index"]
-            ),
-            60,
+            lambda: any(each.text.startswith("votes for") and each.term == term for each in model.sentences), 60
         )
+    driver.wait_until(
+        lambda: (
+            model.metrics.submitted
+            and model.commit_index == fetch_node_status(cluster.config, model.leader.id)["commit_index"]
+        ),
+        60,
+    )
     assert model.invariants is not None
     assert (model.invariants.broken, model.invariants.unchecked) == ([], 0)
