@@ -33,10 +33,10 @@ from glassraft.evaluation.harness.benchmark_tasks import RECORD_SIDE_EFFECT_TASK
 from glassraft.evaluation.harness.job_audit import SubmissionOutcomes
 from glassraft.jobqueue.states import UNFINISHED_STATES
 from glassraft.rpc.client import Connection
+from tests.released.mixed_cluster import PREVIOUS_RELEASE
 from tests.support.live_cluster import eventually
 
 ROOT = Path(__file__).resolve().parents[1]
-RELEASE = "9489039b"
 BRIDGE = "glassraft0"
 NETWORK = "10.231.7."
 PORT, REHEARSAL_PORT = 7401, 7501
@@ -297,7 +297,7 @@ class SoakTest:
         return self.hosts[1].run("/opt/glassraft/bin/glassraft", *arguments)
 
     def _install_release(self) -> None:
-        archive = subprocess.run(["git", "-C", str(ROOT), "archive", RELEASE], capture_output=True, check=True).stdout
+        archive = subprocess.check_output(["git", "-C", str(ROOT), "archive", PREVIOUS_RELEASE])
         for id in self.members:
             opt = self.hosts[id].directory / "opt"
             subprocess.run(["tar", "-x", "-C", str(opt)], input=archive, check=True)

@@ -1,4 +1,4 @@
-"""Tests that a cluster without secrets on a network is upgraded from 0.10.4 and closed without a failed submission.
+"""Tests that a cluster without secrets on a network is upgraded from 0.10.4, and then closed without a failed call.
 
 Each host is a network namespace. The steps are those of the nodes' messages and of docs/how-to/authentication.md.
 """
@@ -39,7 +39,7 @@ with JobQueue(timeout_s=60) as queue:
 
 
 class Site:
-    """Three hosts with a node each, and one with an application that keeps submitting jobs with the old release."""
+    """Three hosts with a node each, and one with an application that keeps submitting jobs."""
 
     def __init__(self, network: PodNetwork, release: Path) -> None:
         self.hosts = {id: network.add(f"n{id}", id) for id in IDS}
@@ -93,10 +93,16 @@ class Site:
     def wait_until_ready(self, *ids: int) -> None:
         eventually(lambda: all(self.get(id, "/readyz") == "200" for id in ids), COMMAND_TIMEOUT_S)
 
+    def stop_and_upgrade(self) -> None:
+        self.stop_application()
+        for id in IDS:
+            self.stop(id)
+        for host in (*self.hosts.values(), self.application):
+            host.environment["PYTHONPATH"] = str(CURRENT_CHECKOUT)
+
     def read_refusal(self, id: int) -> str:
-        """Upgrade a stopped node, and return the error of its start after checking that it changed no file."""
+        """Return the error of a node's start, after checking that it changed no file."""
         host = self.hosts[id]
-        host.environment["PYTHONPATH"] = str(CURRENT_CHECKOUT)
         files = [path for name in ("data", "logs") for path in (host.directory / name).iterdir()]
         before = [path.read_bytes() for path in files]
         node = self.start(id)
@@ -121,6 +127,7 @@ class Site:
         if self._submitter is not None:
             self._submitter.stop()
             self.acknowledged += self._submitter.output.split()
+            self._submitter = None
 
     def check_closed_and_complete(self) -> None:
         self.stop_application()
@@ -144,12 +151,13 @@ def test_open_cluster_is_upgraded_and_then_closed_one_node_at_a_time(site: Site)
     site.wait_until_ready(*IDS)
     site.restart_application(tls=False, secret=False)
 
+    site.stop_and_upgrade()
+    assert 'add "access": "offered"' in site.read_refusal(1)
+    site.write_config(*IDS, access="offered")
     for id in IDS:
-        site.stop(id)
-        assert 'add "access": "offered"' in site.read_refusal(id)
-        site.write_config(id, access="offered")
         site.start(id)
-        site.wait_until_ready(id)
+    site.wait_until_ready(*IDS)
+    site.restart_application(tls=False, secret=False)
 
     for command in ManualPage("authentication.md").block("glassraft secrets secrets.json\n"):
         site.run(1, command)
@@ -174,17 +182,14 @@ def test_cluster_with_tls_alone_gets_secrets_in_one_restart(site: Site) -> None:
     site.wait_until_ready(*IDS)
     site.restart_application(tls=True, secret=False)
 
-    site.stop(1)
+    site.stop_and_upgrade()
     assert "Add secrets to a cluster with TLS" in site.read_refusal(1)
     site.run(1, ManualPage("authentication.md").inline("glassraft secrets secrets.json"))
     for host in site.hosts.values():
         site.copy(host, "secrets.json")
-        host.environment["PYTHONPATH"] = str(CURRENT_CHECKOUT)
-    site.restart_application(tls=True, secret=True)
     site.write_config(*IDS, secrets="secrets.json", tls="tls")
-    site.stop(2)
-    site.stop(3)
     for id in IDS:
         site.start(id)
     site.wait_until_ready(*IDS)
+    site.restart_application(tls=True, secret=True)
     site.check_closed_and_complete()

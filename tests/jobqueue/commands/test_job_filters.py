@@ -14,6 +14,7 @@ KEYS_BY_RELEASED_VERSION = {
     9: set(),
     10: set(),
     11: set(),
+    12: set(),
 }
 
 
