@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING, Any, Final
 
 from glassraft.client.batches import Batch
 from glassraft.jobqueue.canonical_json import encode_json_without_validation
-from glassraft.rpc.xmlrpc_faults import Fault
 from glassraft.tasks.current_job_context import get_map_owner
 from glassraft.tasks.job_handle import Job
 from glassraft.tasks.job_specs import encode_job_as_json, encode_jobs_as_commands, normalise_job_spec
@@ -39,7 +38,6 @@ class NamedMap:
             encode_job_as_json(then)  # Rejects arguments that are not JSON.
             self._checksum.update(b"then")
             self._add_to_checksum(then)
-        self._is_repeatable = True
 
     def _read_specs(self, specs: Iterable[Mapping[str, Any]]) -> Iterator[Mapping[str, Any]]:
         for spec in specs:
@@ -53,14 +51,7 @@ class NamedMap:
 
     def open(self) -> None:
         """Open the map's batch, or find the one that an earlier call has opened."""
-        try:
-            response = self._queue._call_in_session("OpenMap", self._name, self._owner, self._checksum.hexdigest())
-        except Fault as fault:
-            if fault.name not in ("unknown_method", "not_yet"):
-                raise
-            self._is_repeatable = False  # A rolling upgrade to state machine version 12 is not complete.
-            self.batch = self._queue.batch(self._name)
-            return
+        response = self._queue._call_in_session("OpenMap", self._name, self._owner, self._checksum.hexdigest())
         if response["batch"] in self._batches_of_attempt:
             self._queue.batch(self._name)  # Raises `batch_closed`: a second map of one attempt is not a repeat.
         self.batch = Batch.of(self._queue, response["batch"], response["name"])
@@ -78,7 +69,5 @@ class NamedMap:
         self._batches_of_attempt.add(self.batch.id)
 
     def _send(self, jobs: str, position: int) -> dict[str, Any]:
-        if not self._is_repeatable:
-            return self._queue._call_in_session("SubmitMany", jobs)
         checksum = self._checksum.hexdigest()
         return self._queue._call_in_session("SubmitToMap", jobs, self.batch.id, self._owner, checksum, position)

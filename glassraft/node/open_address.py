@@ -53,6 +53,6 @@ def _describe_remedy(config: Config, kind: StartKind, *, has_secrets: bool) -> s
             f'TLS alone admits everyone, so {add_secrets}, as "Add secrets to a cluster with TLS" in {_GUIDE} describes'
         )
     return (
-        'To keep serving, add "access": "offered" to it, which admits everyone and which 0.10.4 also reads. Then '
-        f'follow "Enable authentication without downtime" in {_GUIDE}'
+        'To keep serving, add "access": "offered" to it, which admits everyone. Then follow '
+        f'"Enable authentication without downtime" in {_GUIDE}'
     )

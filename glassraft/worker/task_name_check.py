@@ -15,7 +15,6 @@ from typing import Any, Final
 
 from glassraft.errors import BadArgument, GlassraftError
 from glassraft.jobqueue.canonical_json import canonical
-from glassraft.rpc.xmlrpc_faults import Fault
 from glassraft.tasks import loader
 from glassraft.tasks.registry import Task
 from glassraft.tasks.task_definition_location import MAIN_MODULE_NAMES
@@ -70,14 +69,9 @@ class TaskNameCheck:
         if client is None:  # All workers of an embedded queue are in this process, where names are unique.
             return
         params = (self._worker, canonical(self._queues), canonical(self._modules), age_s, canonical(about))
-        try:
-            response = client.call("TellModules", *params, timeout_s=timeout_s, changes=False)
-        except Fault as fault:
-            if fault.name != "unknown_method":  # as from a node of 0.10.4
-                raise
-        else:
-            if "conflict" in response:
-                raise TaskNameConflict(_describe_conflict(response["conflict"]))
+        response = client.call("TellModules", *params, timeout_s=timeout_s, changes=False)
+        if "conflict" in response:
+            raise TaskNameConflict(_describe_conflict(response["conflict"]))
 
 
 def _describe_conflict(conflict: Mapping[str, str]) -> str:

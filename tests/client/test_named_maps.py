@@ -339,15 +339,16 @@ def test_retried_task_of_an_inline_queue_succeeds(app):
     assert_ran_once(app)
 
 
-@pytest.mark.parametrize("fault", ["unknown_method", "not_yet"])
-def test_cluster_that_is_being_upgraded_gets_an_ordinary_batch(queue, app, monkeypatch, fault):
+def test_cluster_with_an_older_state_machine_rejects_the_map_and_gets_no_job(queue, app, monkeypatch):
     call = queue._call_in_session
 
     def call_older_cluster(method, *params, **options):
-        if method in ("OpenMap", "SubmitToMap"):
-            raise Fault.named(fault, "too old")
+        if method == "OpenMap":
+            raise Fault.named("not_yet", "too old")
         return call(method, *params, **options)
 
     monkeypatch.setattr(queue, "_call_in_session", call_older_cluster)
-    app.fan_out()
-    assert_ran_once(app)
+    jobs_before = queue.list()["jobs"]
+    with pytest.raises(Fault, match="too old"):
+        app.fan_out()
+    assert queue.list()["jobs"] == jobs_before

@@ -12,7 +12,6 @@ from unittest.mock import Mock
 import pytest
 
 from glassraft import BadArgument, JobQueue, NoQuorum, Worker, task
-from glassraft.rpc.xmlrpc_faults import Fault
 from glassraft.tasks.registry import Task
 from glassraft.worker import task_name_check
 from glassraft.worker.task_name_check import TaskNameCheck, TaskNameConflict, list_task_modules
@@ -78,8 +77,8 @@ def test_check_is_made_up_for_after_an_outage(leader: Mock) -> None:
             check.check_once({})
 
 
-def test_worker_starts_on_an_older_leader_and_asks_again(leader: Mock) -> None:
-    leader.side_effect = [Fault.named("unknown_method", ""), NoQuorum("no leader"), {"conflict": CONFLICT}]
+def test_report_is_repeated_after_an_outage_and_finds_a_later_conflict(leader: Mock) -> None:
+    leader.side_effect = [{"worker": "w1"}, NoQuorum("no leader"), {"conflict": CONFLICT}]
     check = TaskNameCheck(None, "w1", ["default"], [plus])
     check.check_once({})
     check.check_once({})
