@@ -22,10 +22,10 @@ jobs:
         system: [ubuntu-latest, macos-latest, windows-latest]
     timeout-minutes: 60
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - uses: actions/setup-python@v6
+      - uses: actions/setup-python@v7
         with:
           python-version-file: .python-version
       - run: python -m tests
@@ -38,13 +38,13 @@ jobs:
       options: --init --shm-size 1g
     timeout-minutes: 90
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
           fetch-depth: 0 # Some tests run the code of earlier releases.
       - name: Let Git read a checkout that another user owns
         run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - uses: actions/setup-node@v5
+      - uses: actions/setup-node@v7
         with:
           node-version: "26"
       - uses: mamba-org/setup-micromamba@v3 # .ci/run installs Pythons for an ordinary user and for Windows with it.
