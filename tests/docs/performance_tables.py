@@ -1,4 +1,4 @@
-"""Generators for the figures in docs/performance.md and the README, from the run that performance_run.py stored."""
+"""Generators for the figures in docs/performance.md and the README, from the CSV files in docs/evaluation/."""
 
 import csv
 import statistics
@@ -8,15 +8,16 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import partial
 
 from glassraft.config.model import RaftOptions, Timings
-from glassraft.evaluation.benchmarks.workers import format_median_and_range
 from glassraft.evaluation.competitors.rounds import SystemResults
 from glassraft.evaluation.competitors.task_queues import cli, systems
 from glassraft.evaluation.competitors.task_queues.measurements import RoundResult
 from glassraft.evaluation.harness.cluster_settings import ClusterSettings
 from glassraft.evaluation.harness.load_test_results import format_size
+from glassraft.evaluation.published import tables
 from glassraft.util.plurals import format_count
-from tests.docs.performance_run import STORED_RUN_DIR
+from tests.support.scripts import ROOT
 
+STORED_RUN_DIR = ROOT / "docs" / "evaluation"
 LINE_LENGTH = 120
 
 
@@ -62,16 +63,12 @@ def name_other_release(step: str) -> str:
     return f"Measured with Glassraft {release}. " if step == "host" or release != read_release("host") else ""
 
 
-def step_table(step: str, heading: str, repetitions: str = "") -> Sequence[str]:
-    """Return a step's table below its method. If `repetitions` names what was repeated, they are counted too."""
-    cells = read_cells(step)
-    rows, columns = (list(dict.fromkeys(labels)) for labels in zip(*cells, strict=True))
-    shown = {labels: format_median_and_range(values) for labels, values in cells.items()}
-    table = format_table(
-        [heading, *columns], ([row, *(shown.get((row, each), "") for each in columns)] for row in rows)
-    )
-    count = max(map(len, cells.values()))
-    method = name_other_release(step) + (f"Medians and ranges of {count} {repetitions}." if repetitions else "")
+def step_table(step: str) -> Sequence[str]:
+    """Return a step's table below its method."""
+    section = tables.build_report_section(step, read_cells(step))
+    headings, *rows = section.rows
+    table = format_table(headings, rows)
+    method = name_other_release(step) + section.text
     return [method.strip(), "", *table] if method else table
 
 
@@ -154,19 +151,6 @@ def readme_scenarios_table() -> Sequence[str]:
 GENERATORS_BY_SECTION: dict[str, Callable[[], Sequence[str]]] = {
     "task-queues": task_queues_table,
     "task-queue-settings": task_queue_settings_table,
-    **{
-        step: partial(step_table, step, heading, repetitions)
-        for step, heading, repetitions in (
-            ("host", "Median time", ""),
-            ("everyday", "Workload", "alternating rounds"),
-            ("peers", "Measurement", "alternating rounds"),
-            ("batches", "Workload", "rounds"),
-            ("memory-and-disk", "The queue holds", ""),
-            ("workers", "Measurement", "alternating rounds"),
-            ("failover", "The leader is", "trials"),
-            ("recovery", "Scenario", ""),
-            ("elections", "Election timeout", ""),
-            ("scaling", "Change", ""),
-        )
-    },
+    # The page only links to the CSV file of the latency breakdown.
+    **{step: partial(step_table, step) for step in tables.TABLES if step != "latency-breakdown"},
 }

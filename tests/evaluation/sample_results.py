@@ -1,10 +1,7 @@
 """Sample measurements for the tests of the evaluation's reports."""
 
-from glassraft.evaluation.benchmarks.machine_baseline import HostBaseline
-from glassraft.evaluation.harness.event_metrics import MessageCount, Percentiles, RunMetrics, percentiles
+from glassraft.evaluation.harness.event_metrics import MessageCount, Percentiles, RunMetrics
 from glassraft.evaluation.harness.load_test_results import LoadRunResult, LoadRunSpec
-
-BASELINE = HostBaseline(percentiles([0.2]), percentiles([0.4]), percentiles([0.1]))
 
 
 def make_result(spec: LoadRunSpec, jobs: int = 100) -> LoadRunResult:

@@ -12,16 +12,17 @@ import pytest
 
 from glassraft.evaluation.benchmarks.machine_baseline import HostBaseline
 from glassraft.evaluation.competitors import cli, measurements
-from glassraft.evaluation.competitors.base import Competitor, ReplicatedCompetitor
+from glassraft.evaluation.competitors.base import Competitor
 from glassraft.evaluation.competitors.cli import COMPETITORS
 from glassraft.evaluation.competitors.measurements import CompetitorMetrics
 from glassraft.evaluation.competitors.rounds import SystemResults
 from glassraft.evaluation.harness.event_metrics import percentiles
+from glassraft.evaluation.harness.report_document import build_host_info_section, to_markdown
 
 BASELINE = HostBaseline(percentiles([0.5]), percentiles([1.0]), percentiles([0.25]))
 
 
-class InMemoryCompetitor(ReplicatedCompetitor):
+class InMemoryCompetitor(Competitor):
     """Two fake nodes that share one queue. Node 0 fails all submissions once it has been killed."""
 
     name: ClassVar = "In memory"
@@ -179,6 +180,14 @@ def test_table_shows_medians_and_lists_uninstalled_competitors(monkeypatch: pyte
     assert settings.rows[-1] == ("Not here", "not installed", "apt-get install it")
 
 
+def test_report_shows_the_host_and_the_figures_of_every_round() -> None:
+    rounds = [CompetitorMetrics(ms, 1.0, 1.0, 1.0, None, 0.25, 40.0) for ms in (1.0, 9.0)]
+    sections = cli.build_report_sections({InMemoryCompetitor: SystemResults("1", rounds)}, BASELINE)
+    text = to_markdown([build_host_info_section(BASELINE), *sections])
+    assert "| fsync of 200 B | 0.500 ms (p50)" in text
+    assert "In memory, one client, ms (p50): 1.00 9.00" in text
+
+
 @pytest.mark.thorough
 @pytest.mark.parametrize("kind", COMPETITORS, ids=lambda competitor: competitor.name)
 def test_each_installed_competitor_completes_round(kind: type[Competitor]) -> None:
@@ -190,4 +199,4 @@ def test_each_installed_competitor_completes_round(kind: type[Competitor]) -> No
             competitor, measurements.WorkloadSize(latency_jobs=5, throughput_duration_s=0.1, end_to_end_jobs=8)
         )
     assert result.latency_ms > 0
-    assert (result.failover_gap_s is None) == (kind.node_count == 1)
+    assert result.failover_gap_s is not None

@@ -12,7 +12,7 @@ from glassraft.evaluation.harness import plots
 from tests.evaluation.sample_results import make_result
 from tests.support.scripts import ROOT
 
-INPUT_OPTIONS = {("call-counts", "checkout"), ("job-trace", "logs")}
+INPUT_OPTIONS = {("job-trace", "logs")}
 
 
 def is_ignored_by_git(directory: Path) -> bool:
@@ -35,13 +35,13 @@ def test_no_command_has_a_path_into_the_manual():
         assert [each for each in constants if str(each).partition("/")[0] == "docs"] == [], file
 
 
-@pytest.mark.parametrize("arguments", [[], ["load-and-payload"], ["--quick"], ["--nodes", "5"]])
+@pytest.mark.parametrize("arguments", ["", "load-and-payload", "--quick", "--nodes 5", "all load-and-payload"])
 def test_run_without_out_writes_only_to_an_ignored_directory(monkeypatch, tmp_path, arguments):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(load_and_payload, "run_benchmark", lambda spec, *_: make_result(spec))
     monkeypatch.setattr(plots, "import_pyplot", lambda: None)
     monkeypatch.setattr(plots, "plot_parameter_sweep", lambda results, scenario, path: path.touch())
-    assert main(arguments) == 0
+    assert main(arguments.split()) == 0
     [directory] = Path().iterdir()
     assert is_ignored_by_git(directory)
     assert sorted(file.name for file in directory.iterdir()) == ["evaluation.csv", "messages.png", "payload.png"]

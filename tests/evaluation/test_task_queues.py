@@ -19,7 +19,6 @@ from glassraft.evaluation.competitors.task_queues.systems import (
     Celery,
     CeleryWithLargePrefetch,
     Glassraft,
-    GlassraftJobKind,
     GlassraftWithOneAttempt,
     Huey,
     TaskQueue,
@@ -178,13 +177,7 @@ def test_cpu_time_includes_descendants_but_not_ancestors(monkeypatch):
 
 
 @pytest.mark.lengthy
-def test_glassraft_is_measured_with_and_without_prefetch(capsys):
+def test_every_configuration_of_glassraft_is_measured(capsys):
     assert main(["task-queues", "--quick", "--only", "glassraft"]) == 0
-    assert "| Glassraft, --prefetch 0 |" in capsys.readouterr().out
-
-
-@pytest.mark.lengthy
-def test_every_kind_of_job_is_measured(capsys):
-    assert main(["task-queues", "--quick", "--only", "kinds"]) == 0
     output = capsys.readouterr().out
-    assert [f"| {each.name} |" in output for each in TASK_QUEUES if issubclass(each, GlassraftJobKind)] == [True] * 6
+    assert [f"| {each.name} |" in output for each in TASK_QUEUES if issubclass(each, Glassraft)] == [True] * 3

@@ -43,13 +43,11 @@ LATENCY_TEST_WORKER_FLAGS = ("--concurrency", "1")
 """Worker options for measuring the start delay: one slot, with the default process executor."""
 
 
-def measure_throughput(
-    runs: int, jobs: int, advance: ProgressCallback, workers: int = WORKER_COUNT, *, batched: bool = True
-) -> list[float]:
+def measure_throughput(runs: int, jobs: int, advance: ProgressCallback, *, batched: bool = True) -> list[float]:
     """Return the completed jobs per second for each of several runs on one cluster. Progress counts jobs."""
     specs: list[tuple[str, list[object]]] = [(NO_OP_TASK, [])] * SUBMIT_BATCH_SIZE
     rates = []
-    with cluster_with_workers(NODE_COUNT, workers, THROUGHPUT_TEST_WORKER_FLAGS) as (_, queue):
+    with cluster_with_workers(NODE_COUNT, WORKER_COUNT, THROUGHPUT_TEST_WORKER_FLAGS) as (_, queue):
         warm_up_workers(queue)
         for _ in range(runs):
             started_at = time.monotonic()
@@ -65,10 +63,10 @@ def measure_throughput(
     return rates
 
 
-def measure_start_delays_ms(samples: int, advance: ProgressCallback, workers: int = WORKER_COUNT) -> list[float]:
+def measure_start_delays_ms(samples: int, advance: ProgressCallback) -> list[float]:
     """Submit jobs one at a time, and return the milliseconds from each submission until the job starts."""
     times = []
-    with cluster_with_workers(NODE_COUNT, workers, LATENCY_TEST_WORKER_FLAGS) as (_, queue):
+    with cluster_with_workers(NODE_COUNT, WORKER_COUNT, LATENCY_TEST_WORKER_FLAGS) as (_, queue):
         warm_up_workers(queue)
         for _ in range(samples):
             started_at = time.time()

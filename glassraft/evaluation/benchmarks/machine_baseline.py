@@ -1,6 +1,6 @@
 """Measure the host's fsync, SQLite commit and empty RPC times.
 
-These are lower bounds for any durable request. The RPC uses the standard library's XML-RPC. Reports also give
+These are lower bounds for any durable request. The RPC uses the standard library's XML-RPC. `peers` also gives
 latencies as multiples of these times, which depend less on the hardware than milliseconds do.
 """
 

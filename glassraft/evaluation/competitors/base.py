@@ -80,9 +80,9 @@ class BenchmarkedSystem(Service):
 
 
 class Competitor(BenchmarkedSystem):
-    """A queue or log that the benchmark's own threads submit to and claim from."""
+    """A replicated queue or log that the benchmark's own threads submit to and claim from."""
 
-    node_count: ClassVar[int] = 1
+    node_count: ClassVar[int] = 3
 
     @abstractmethod
     def make_client(self, node: int = 0) -> Client:
@@ -91,12 +91,6 @@ class Competitor(BenchmarkedSystem):
     def make_worker(self) -> Worker | None:
         """Return a new worker, or None if the competitor is not a job queue."""
         return None
-
-
-class ReplicatedCompetitor(Competitor):
-    """A competitor that replicates its data across several nodes, one of which is the leader."""
-
-    node_count: ClassVar = 3
 
     @abstractmethod
     def prepare_leader_kill(self) -> Callable[[], None]:

@@ -8,7 +8,7 @@ from collections.abc import Callable
 from contextlib import ExitStack
 from typing import Any, ClassVar, Final
 
-from glassraft.evaluation.competitors.base import REQUEST_TIMEOUT_S, Client, ReplicatedCompetitor, wait_until
+from glassraft.evaluation.competitors.base import REQUEST_TIMEOUT_S, Client, Competitor, wait_until
 from glassraft.evaluation.harness.processes import ProcessGroup
 from glassraft.supervisor.local_cluster import find_free_ports
 
@@ -48,7 +48,7 @@ def _encode_varint(number: int) -> bytes:
     return bytes([*out, number])
 
 
-class Etcd(ReplicatedCompetitor):
+class Etcd(Competitor):
     name: ClassVar = "etcd"
     settings: ClassVar = (
         "3 nodes, each syncs before it responds; default settings (election timeout 1,000 to 2,000 ms); each job is "

@@ -10,7 +10,7 @@ from typing import Any, ClassVar, Final
 from glassraft import __version__
 from glassraft.client.client import JobQueue
 from glassraft.evaluation.competitors import base
-from glassraft.evaluation.competitors.base import Client, ReplicatedCompetitor
+from glassraft.evaluation.competitors.base import Client, Competitor
 from glassraft.supervisor import wait_for_leader
 from glassraft.supervisor.local_cluster import LocalCluster
 from glassraft.tasks.registry import task
@@ -93,7 +93,7 @@ class _ThreadPoolWorkerAdapter:
         self._thread.join()
 
 
-class Glassraft(ReplicatedCompetitor):
+class Glassraft(Competitor):
     """A three-node Glassraft cluster with the default settings, and a separate client for each thread."""
 
     name: ClassVar = "Glassraft"

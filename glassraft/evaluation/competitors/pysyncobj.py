@@ -6,7 +6,7 @@ from collections.abc import Callable
 from contextlib import ExitStack
 from typing import Any, ClassVar
 
-from glassraft.evaluation.competitors.base import REQUEST_TIMEOUT_S, Client, ReplicatedCompetitor, Worker, wait_until
+from glassraft.evaluation.competitors.base import REQUEST_TIMEOUT_S, Client, Competitor, Worker, wait_until
 from glassraft.evaluation.harness.processes import ProcessGroup
 from glassraft.supervisor.local_cluster import find_free_ports
 
@@ -32,7 +32,7 @@ def _connect(port: int) -> Any:
     return xmlrpc.client.ServerProxy(f"http://127.0.0.1:{port}", allow_none=True)
 
 
-class PySyncObj(ReplicatedCompetitor):
+class PySyncObj(Competitor):
     """A three-node PySyncObj cluster that replicates a simple job queue."""
 
     name: ClassVar = "PySyncObj"

@@ -11,7 +11,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any, ClassVar, Final
 
-from glassraft.evaluation.competitors.base import Client, ReplicatedCompetitor, Worker, wait_until
+from glassraft.evaluation.competitors.base import Client, Competitor, Worker, wait_until
 from glassraft.evaluation.harness.processes import ProcessGroup
 from glassraft.supervisor.local_cluster import find_free_ports
 
@@ -155,7 +155,7 @@ class RabbitMqCluster:
         return self._nodes[int(queue["leader"].removeprefix("r").partition("@")[0])]
 
 
-class RabbitMq(ReplicatedCompetitor):
+class RabbitMq(Competitor):
     """A quorum queue on a three-node RabbitMQ cluster, used through pika."""
 
     name: ClassVar = "RabbitMQ"

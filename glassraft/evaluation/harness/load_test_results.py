@@ -5,7 +5,7 @@ import math
 from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Literal, TextIO
+from typing import Literal
 
 from glassraft import __version__
 from glassraft.evaluation.harness.cluster_settings import DEFAULT_CLUSTER_SETTINGS, ClusterSettings
@@ -21,7 +21,7 @@ RAFT_MESSAGE_KINDS = (
     "TimeoutNowReply",
 )
 
-VariedParameterName = Literal["messages", "payload", "nodes", "clients", "loss", "delay"]
+VariedParameterName = Literal["messages", "payload"]
 
 TABLE_LEGEND = (
     "Times are a client's wait for one submission. No worker runs the jobs. Only messages between nodes are counted.",
@@ -40,30 +40,16 @@ class LoadRunSpec:
     submissions: int
     payload_bytes: int
     kill: bool = False
-    nodes: int = 0
-    """Number of nodes in the cluster, or 0 for the number given on the command line."""
     clients: int = 4
-    loss_percent: int = 0
-    delay_ms: int = 0
-    """Delay added to each message between nodes, in milliseconds."""
 
     def __str__(self) -> str:
         text = f"{self.submissions} x {format_size(self.payload_bytes)}"
-        if self.scenario not in ("messages", "payload"):
-            text += f", {self.varied_parameter_label}"
         return text + (", leader killed" if self.kill else "")
 
     @property
     def varied_parameter_label(self) -> str:
         """The value, with its unit, of the parameter that differs between the compared runs, such as "10 KiB"."""
-        return {
-            "messages": f"{self.submissions:,}",
-            "payload": format_size(self.payload_bytes),
-            "nodes": format_count(self.nodes, "node"),
-            "clients": format_count(self.clients, "client"),
-            "loss": f"{self.loss_percent} % loss",
-            "delay": f"{self.delay_ms} ms delay",
-        }[self.scenario]
+        return f"{self.submissions:,}" if self.scenario == "messages" else format_size(self.payload_bytes)
 
 
 @dataclass(frozen=True, slots=True)
@@ -105,15 +91,11 @@ class LoadRunResult:
 
 def write_csv(results: Sequence[LoadRunResult], path: Path) -> None:
     """Write a CSV file with one row per run and units in the column names. Raise `OSError` on failure."""
-    with path.open("w", newline="", encoding="utf-8") as file:
-        write_csv_rows(results, file)
-
-
-def write_csv_rows(results: Sequence[LoadRunResult], file: TextIO) -> None:
     rows = [_make_csv_row(result) for result in results]
-    writer = csv.DictWriter(file, fieldnames=list(rows[0]) if rows else [], lineterminator="\n")
-    writer.writeheader()
-    writer.writerows(rows)
+    with path.open("w", newline="", encoding="utf-8") as file:
+        writer = csv.DictWriter(file, fieldnames=list(rows[0]) if rows else [], lineterminator="\n")
+        writer.writeheader()
+        writer.writerows(rows)
 
 
 def _make_csv_row(result: LoadRunResult) -> dict[str, object]:
@@ -138,7 +120,7 @@ def _make_csv_row(result: LoadRunResult) -> dict[str, object]:
         row |= {f"{kind}_sent": count.sent, f"{kind}_received": count.received, f"{kind}_lost": count.lost}
     total = result.total_message_counts()
     row |= {"sent": total.sent, "received": total.received, "lost": total.lost}
-    row |= {"clients": spec.clients, "loss_percent": spec.loss_percent, "delay_ms": spec.delay_ms}
+    row |= {"clients": spec.clients}
     row |= _percentile_columns("client", percentiles(result.client_latencies_ms))
     row["client_max_ms"] = f"{result.max_latency_ms:.3f}"
     row |= {"sent_under_load": metrics.messages_under_load.sent, "lost_under_load": metrics.messages_under_load.lost}

@@ -21,22 +21,8 @@ from glassraft.evaluation.harness.load_test_results import (
 from glassraft.util.plurals import format_count
 
 BLUE, ORANGE, GREEN, PINK, GREY = "#0072B2", "#E69F00", "#009E73", "#CC79A7", "#5B6470"
-PLOT_TITLES: Mapping[VariedParameterName, str] = {
-    "messages": "Number of submissions",
-    "payload": "Payload size",
-    "nodes": "Cluster size",
-    "clients": "Number of clients",
-    "loss": "Message loss",
-    "delay": "Network delay",
-}
-X_AXIS_LABELS: Mapping[VariedParameterName, str] = {
-    "messages": "submissions",
-    "payload": "payload per job",
-    "nodes": "voters",
-    "clients": "concurrent clients",
-    "loss": "loss rate of messages between nodes",
-    "delay": "one-way message delay",
-}
+PLOT_TITLES: Mapping[VariedParameterName, str] = {"messages": "Number of submissions", "payload": "Payload size"}
+X_AXIS_LABELS: Mapping[VariedParameterName, str] = {"messages": "submissions", "payload": "payload per job"}
 
 
 class NoMatplotlib(GlassraftError):
@@ -147,8 +133,7 @@ def _draw_bars(axes: Any, title: str, colour: str, values: Sequence[float], digi
 
 
 def _format_tick_label(spec: LoadRunSpec) -> str:
-    words = {"nodes": 1, "clients": 1}.get(spec.scenario, 2)  # The axis label gives the unit.
-    value = " ".join(spec.varied_parameter_label.split()[:words])
+    value = spec.varied_parameter_label
     return f"{value},\nleader\nkilled" if spec.kill else value
 
 
@@ -158,5 +143,5 @@ def _describe_common_parameters(runs: Sequence[LoadRunResult]) -> str:
         return "no runs"
     spec = runs[0].spec
     each = format_size(spec.payload_bytes) if spec.scenario == "messages" else f"{spec.submissions} submissions"
-    nodes = "" if spec.scenario == "nodes" else f"{format_count(runs[0].nodes, 'node')}, "
-    return nodes + each + (" per job" if spec.scenario == "messages" else " each")
+    nodes = format_count(runs[0].nodes, "node")
+    return f"{nodes}, {each}" + (" per job" if spec.scenario == "messages" else " each")

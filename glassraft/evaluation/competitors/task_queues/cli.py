@@ -2,8 +2,8 @@
 
 Glassraft, Celery, Dramatiq, RQ, Procrastinate and Huey each run with their own submit call, their own worker command
 and durable settings. The benchmark measures how fast the worker drains a backlog of very short jobs, how fast one
-producer submits, and how soon a job starts on an idle queue. Glassraft also runs other kinds of job, such as jobs with
-a key or with one attempt. Systems that are not installed are skipped. Linux only.
+producer submits, and how soon a job starts on an idle queue. Glassraft also runs jobs with one attempt. Systems that
+are not installed are skipped. Linux only.
 """
 
 import argparse

@@ -16,6 +16,7 @@ from glassraft.evaluation.competitors.base import BenchmarkedSystem
 from glassraft.evaluation.competitors.database_servers import PostgresServer, RedisBackedSystem, find_postgres_program
 from glassraft.evaluation.competitors.rabbitmq import RABBITMQ_EXECUTABLES, RabbitMqCluster
 from glassraft.supervisor.local_cluster import LocalCluster
+from glassraft.util.entry_script_paths import SCRIPTS_DIR
 
 CONCURRENCY: Final = "4"
 
@@ -58,9 +59,7 @@ class Glassraft(TaskQueue):
     backlog: ClassVar = 8_000
     concurrency: ClassVar[str] = CONCURRENCY
     job_options: ClassVar[str] = ""
-    """The source of the keyword arguments of `Task.options`. It is evaluated for each job."""
-    queue_settings: ClassVar[str] = ""
-    """The source of the keyword arguments of `JobQueue.set_queue`."""
+    """The source of the keyword arguments of `Task.options`."""
 
     def start(self, stack: ExitStack) -> None:
         self._cluster = stack.enter_context(LocalCluster(3))
@@ -76,19 +75,13 @@ class Glassraft(TaskQueue):
     def application_source(self) -> str:
         job = f"job.options({self.job_options})" if self.job_options else "job"
         return f"""
-            import itertools
             from glassraft import JobQueue, task
 
             queue = JobQueue({self._config_path!r})
-            numbers = itertools.count()
 
             @task
             def job(payload: str) -> None:
                 record(payload)
-
-            def connect():
-                if settings := dict({self.queue_settings}):
-                    queue.set_queue("default", **settings)
 
             def submit(payload):
                 queue.submit({job}, payload)
@@ -99,51 +92,10 @@ class Glassraft(TaskQueue):
 
     def worker_command(self) -> Sequence[str]:
         options = ("--tasks", "app.py", "--concurrency", self.concurrency)
-        return _python_module("jobs", "worker", "--cluster", self._config_path, *options)
+        return sys.executable, str(SCRIPTS_DIR / "jobs.py"), "worker", "--cluster", self._config_path, *options
 
 
-class GlassraftWithoutPrefetch(Glassraft):
-    name: ClassVar = "Glassraft, --prefetch 0"
-    settings: ClassVar = "the worker claims a job only when a slot is free"
-    backlog: ClassVar = 800
-
-    def worker_command(self) -> Sequence[str]:
-        return *super().worker_command(), "--prefetch", "0"
-
-
-class GlassraftJobKind(Glassraft):
-    """Glassraft with a job option or a queue setting that affects how jobs are claimed."""
-
-    family: ClassVar = "Kinds"
-    backlog: ClassVar = 5_000
-
-
-class GlassraftWithKeys(GlassraftJobKind):
-    name: ClassVar = "Glassraft, keys"
-    settings: ClassVar = "each job has its own key"
-    job_options: ClassVar = "key=f'{os.getpid()}-{next(numbers)}'"
-
-
-class GlassraftWithDeadlines(GlassraftJobKind):
-    name: ClassVar = "Glassraft, deadlines"
-    settings: ClassVar = "each job must start within an hour"
-    job_options: ClassVar = "start_within=3600"
-
-
-class GlassraftWithFairQueue(GlassraftJobKind):
-    name: ClassVar = "Glassraft, fair queue"
-    settings: ClassVar = "a fair queue with 16 partitions"
-    job_options: ClassVar = "partition=str(next(numbers) % 16)"
-    queue_settings: ClassVar = "fair=True"
-
-
-class GlassraftWithRateLimit(GlassraftJobKind):
-    name: ClassVar = "Glassraft, rate limit"
-    settings: ClassVar = "a limit of 100,000 jobs per second, which is not reached"
-    queue_settings: ClassVar = "rate=(100_000, 1)"
-
-
-class GlassraftWithOneAttempt(GlassraftJobKind):
+class GlassraftWithOneAttempt(Glassraft):
     name: ClassVar = "Glassraft, one attempt"
     settings: ClassVar = "max_attempts=1, which is the default of Django tasks"
     job_options: ClassVar = "max_attempts=1"
@@ -226,14 +178,15 @@ class CeleryWithLargePrefetch(Celery):
 
 
 class Dramatiq(RedisBackedSystem, TaskQueue):
-    name: ClassVar = "Dramatiq, 4 threads"
+    """Dramatiq prefetches two messages per thread, so a concurrency of four would understate its usual speed."""
+
+    name: ClassVar = "Dramatiq, 32 threads"
     family: ClassVar = "Dramatiq"
     storage: ClassVar = "1 Redis server"
-    settings: ClassVar = "1 Redis server with appendfsync always; 4 processes of 1 thread; no results"
+    settings: ClassVar = "1 Redis server with appendfsync always; 4 processes of the default 8 threads; no results"
     required_packages: ClassVar = ("dramatiq", "redis")
     install_command: ClassVar = "apt-get install redis-server; pip install 'dramatiq[redis]'"
-    backlog: ClassVar = 3_000
-    threads_per_process: ClassVar[int] = 1
+    backlog: ClassVar = 6_000
 
     def application_source(self) -> str:
         # Before version 2, the default middleware includes a Prometheus exporter that listens on every interface.
@@ -254,16 +207,7 @@ class Dramatiq(RedisBackedSystem, TaskQueue):
         """
 
     def worker_command(self) -> Sequence[str]:
-        return _python_module("dramatiq", "app", "--processes", CONCURRENCY, "--threads", str(self.threads_per_process))
-
-
-class DramatiqWithDefaultThreads(Dramatiq):
-    """Dramatiq prefetches two messages per thread, so a concurrency of four would understate its usual speed."""
-
-    name: ClassVar = "Dramatiq, 32 threads"
-    settings: ClassVar = "1 Redis server with appendfsync always; 4 processes of the default 8 threads; no results"
-    backlog: ClassVar = 6_000
-    threads_per_process: ClassVar = 8
+        return _python_module("dramatiq", "app", "--processes", CONCURRENCY, "--threads", "8")
 
 
 class Rq(RedisBackedSystem, TaskQueue):
@@ -378,17 +322,11 @@ class Huey(TaskQueue):
 
 TASK_QUEUES: Final[Sequence[type[TaskQueue]]] = (
     Glassraft,
-    GlassraftWithKeys,
-    GlassraftWithDeadlines,
-    GlassraftWithFairQueue,
-    GlassraftWithRateLimit,
     GlassraftWithOneAttempt,
     GlassraftWithOneAttemptAnd16Slots,
-    GlassraftWithoutPrefetch,
     Celery,
     CeleryWithLargePrefetch,
     Dramatiq,
-    DramatiqWithDefaultThreads,
     Rq,
     Procrastinate,
     Huey,

@@ -1,31 +1,26 @@
-"""Measure the figures of docs/performance.md, and store them in docs/evaluation/.
+"""The tables of docs/performance.md whose cells are medians: how each is measured, stored and formatted.
 
-Run `python -m tests.docs.performance_run [STEP ...]` on an otherwise idle host, and then
-`python -m tests tests/docs --update-transcripts`. Each step runs benchmarks of `glassraft.evaluation`, most of them
-with fewer rounds than their default, and stores only the quantities that no other step stores. Each CSV file
-records the release that was measured, and its table states it.
+Most tables run their benchmarks with fewer rounds than the default, and keep only the quantities that no other table
+has.
 """
 
-import argparse
 import csv
 import os
 import platform
-import sys
-import time
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import closing
-from functools import partial
 from pathlib import Path
+from typing import Final, NamedTuple
 
-from glassraft import JobQueue, __version__
+from glassraft import __version__
+from glassraft.client.client import JobQueue
 from glassraft.errors import GlassraftError
-from glassraft.evaluation import __main__ as evaluation
 from glassraft.evaluation.benchmarks import (
     catch_up,
     disk_repair,
     end_to_end,
     failover,
-    footprint,
     latency,
     latency_breakdown,
     load_and_payload,
@@ -37,31 +32,34 @@ from glassraft.evaluation.benchmarks import (
 )
 from glassraft.evaluation.competitors import cli as peers
 from glassraft.evaluation.competitors import measurements
-from glassraft.evaluation.competitors.base import ReplicatedCompetitor
+from glassraft.evaluation.competitors.base import BenchmarkedSystem
 from glassraft.evaluation.competitors.glassraft_adapter import Glassraft, GlassraftSharedClient
 from glassraft.evaluation.competitors.task_queues import cli as task_queues
-from glassraft.evaluation.competitors.task_queues import everyday, systems
+from glassraft.evaluation.competitors.task_queues import everyday
 from glassraft.evaluation.harness.load_test_results import LoadRunSpec
+from glassraft.evaluation.harness.process_usage import read_resident_memory_mb
+from glassraft.evaluation.harness.report_document import ReportSection
 from glassraft.supervisor.local_cluster import LocalCluster
-from glassraft.util.progress_bar import Progress
+from glassraft.util.plurals import format_count
 
-ROOT = Path(__file__).resolve().parents[2]
-STORED_RUN_DIR = ROOT / "docs" / "evaluation"
-
-COMPARED_TASK_QUEUES = (
-    systems.Glassraft,
-    systems.GlassraftWithOneAttempt,
-    systems.GlassraftWithOneAttemptAnd16Slots,
-    systems.Celery,
-    systems.CeleryWithLargePrefetch,
-    systems.DramatiqWithDefaultThreads,
-    systems.Rq,
-    systems.Procrastinate,
-    systems.Huey,
-)
-
-Cells = Iterator[tuple[str, str, Iterable[float]]]
+type Cells = Iterator[tuple[str, str, Iterable[float]]]
 """The row, the column and the measured values of each cell of a table. Labels state the sizes that were used."""
+
+type ValuesByCell = Mapping[tuple[str, str], Sequence[float]]
+"""The measured values of a table, by the labels of the row and the column."""
+
+
+class Table(NamedTuple):
+    """A published table, and what its measurement needs."""
+
+    measure: Callable[[bool], Cells]
+    """A function that measures the cells. It takes whether to use tiny sizes."""
+    heading: str
+    """The heading of the first column."""
+    repetition: str = ""
+    """What each of a cell's values comes from, such as "round", or "" if the table does not count them."""
+    needs_linux: bool = False
+    systems: Sequence[type[BenchmarkedSystem]] = ()
 
 
 def ignore_progress(steps: int = 1, note: str = "") -> None:
@@ -82,9 +80,8 @@ def measure_everyday(quick: bool) -> Cells:
 
 
 def measure_peers(quick: bool) -> Cells:
-    servers = [each for each in peers.COMPETITORS if issubclass(each, ReplicatedCompetitor)]
     rounds, size = (1, measurements.QUICK_WORKLOAD) if quick else (3, measurements.WorkloadSize(400, 1.0, 400))
-    for system, results in peers.measure_competitors(servers, rounds, size, ignore_progress).items():
+    for system, results in peers.measure_competitors(peers.COMPETITORS, rounds, size, ignore_progress).items():
         if results.failure:
             raise GlassraftError(f"{system.name} failed: {results.failure}")
         is_glassraft = issubclass(system, Glassraft)
@@ -128,7 +125,7 @@ def measure_latency_breakdown(quick: bool) -> Cells:
 def measure_memory_and_disk(quick: bool) -> Cells:
     def report(row: str, cluster: LocalCluster) -> Cells:
         pids = cluster.pids()
-        memory_mib = max(footprint.read_resident_memory_mb(pid, peak=True) for pid in pids.values())
+        memory_mib = max(read_resident_memory_mb(pid, peak=True) for pid in pids.values())
         data = cluster.config.folders.data
         disk_bytes = max(sum(file.stat().st_size for file in data.glob(f"node-{id}.*")) for id in pids)
         yield row, "Peak memory, MiB", [round(memory_mib)]
@@ -163,12 +160,13 @@ def measure_failover(quick: bool) -> Cells:
         "cut off": "partitioned",
         "left running": "left running, as a control",
     }
-    for fault, trials in failover.measure_failovers([*rows], 1 if quick else 10, ignore_progress, 0.3).items():
+    faults = [fault for fault in rows if fault in failover.SUPPORTED_FAULTS]
+    for fault, trials in failover.measure_failovers(faults, 1 if quick else 10, ignore_progress, 0.3).items():
         yield rows[fault], "Failover time, ms", [1000 * each.longest_gap_s for each in trials]
 
 
 def measure_elections(quick: bool) -> Cells:
-    ranges = real_elections.ELECTION_TIMEOUT_RANGES
+    ranges = real_elections.ELECTION_TIMEOUT_RANGES[1:2] if quick else real_elections.ELECTION_TIMEOUT_RANGES
     real, simulated = (1, 10) if quick else (8, 200)
     simulate = simulated_elections.simulate_election_times
     columns = {
@@ -193,11 +191,12 @@ def measure_recovery(quick: bool) -> Cells:
 
 def measure_scaling(quick: bool) -> Cells:
     def measure_rate(nodes: int) -> float:
-        spec = LoadRunSpec("nodes", 30 if quick else 1_000, load_and_payload.SMALL_PAYLOAD_BYTES)
+        spec = LoadRunSpec("messages", 30 if quick else 1_000, load_and_payload.SMALL_PAYLOAD_BYTES)
         return load_and_payload.run_benchmark(spec, nodes, 1, ignore_progress).metrics.jobs_per_s
 
     with_three = measure_rate(3)
-    for nodes in (5, 9):
+    node_counts = (5,) if quick else (5, 9)
+    for nodes in node_counts:
         row = f"{nodes} nodes instead of 3: times the throughput of four clients"
         yield row, "Result", [round(measure_rate(nodes) / with_three, 2)]
     link = slow_link.measure_slow_link(1 if quick else 3, 4, slow_link.DEFAULT_ROUND_TRIP_MS, ignore_progress)
@@ -205,73 +204,46 @@ def measure_scaling(quick: bool) -> Cells:
     yield row, "Result", [link.added_ms]
 
 
-TABLE_STEPS: dict[str, Callable[[bool], Cells]] = {
-    "host": measure_host,
-    "everyday": measure_everyday,
-    "peers": measure_peers,
-    "failover": measure_failover,
-    "batches": measure_batches,
-    "latency-breakdown": measure_latency_breakdown,
-    "workers": measure_workers,
-    "memory-and-disk": measure_memory_and_disk,
-    "scaling": measure_scaling,
-    "recovery": measure_recovery,
-    "elections": measure_elections,
+TABLES: Final[Mapping[str, Table]] = {
+    "host": Table(measure_host, "Median time"),
+    "everyday": Table(measure_everyday, "Workload", "alternating round", needs_linux=True, systems=everyday.SYSTEMS),
+    "peers": Table(measure_peers, "Measurement", "alternating round", needs_linux=True, systems=peers.COMPETITORS),
+    "failover": Table(measure_failover, "The leader is", "trial"),
+    "batches": Table(measure_batches, "Workload", "round"),
+    "latency-breakdown": Table(measure_latency_breakdown, "Part of a submission"),
+    "workers": Table(measure_workers, "Measurement", "alternating round", needs_linux=True),
+    "memory-and-disk": Table(measure_memory_and_disk, "The queue holds", needs_linux=True),
+    "scaling": Table(measure_scaling, "Change"),
+    "recovery": Table(measure_recovery, "Scenario"),
+    "elections": Table(measure_elections, "Election timeout"),
 }
 
 
-def store_table(step: str, out: Path, quick: bool) -> None:
-    cells = TABLE_STEPS[step](quick)
-    rows = [(row, column, f"{value:.5g}", __version__) for row, column, values in cells for value in values]
-    with (out / f"{step}.csv").open("w", newline="", encoding="utf-8") as file:
-        csv.writer(file, lineterminator="\n").writerows([("row", "column", "value", "release"), *rows])
+def measure_table(name: str, quick: bool) -> ValuesByCell:
+    """Measure a table. Values are rounded as in its CSV file, so that the printed table equals the published one."""
+    cells: defaultdict[tuple[str, str], list[float]] = defaultdict(list)
+    for row, column, values in TABLES[name].measure(quick):
+        for value in values:
+            cells[row, column].append(float(f"{value:.5g}"))
+    return dict(cells)
 
 
-def store_task_queues(out: Path, quick: bool) -> None:
-    rounds = 1 if quick else task_queues.DEFAULT_ROUND_COUNT
-    with Progress("task queues", rounds * len(COMPARED_TASK_QUEUES)) as progress:
-        results = task_queues.measure_task_queues(COMPARED_TASK_QUEUES, rounds, quick, progress.advance)
-    if task_queues.select_measured(results):
-        task_queues.write_csv(results, out / "task-queues.csv")
-    if failures := [f"{system.name} failed: {each.failure}" for system, each in results.items() if each.failure]:
-        raise GlassraftError("\n".join(failures))
+def write_csv(cells: ValuesByCell, path: Path) -> None:
+    """Write one row per measured value."""
+    with path.open("w", newline="", encoding="utf-8") as file:
+        writer = csv.writer(file, lineterminator="\n")
+        writer.writerow(("row", "column", "value", "release"))
+        for (row, column), values in cells.items():
+            writer.writerows((row, column, f"{value:g}", __version__) for value in values)
 
 
-def store_load_and_payload(out: Path, quick: bool) -> None:
-    """Measure the README's scenarios on a cluster like the one that its reader starts."""
-    options = ["--config", str(ROOT / "config.json"), "--out", str(out), *(["--quick"] if quick else [])]
-    if evaluation.main(["load-and-payload", *options]):
-        raise GlassraftError("load-and-payload failed")
-
-
-STEPS: dict[str, Callable[[Path, bool], None]] = {
-    "task-queues": store_task_queues,
-    "load-and-payload": store_load_and_payload,
-    **{step: partial(store_table, step) for step in TABLE_STEPS},
-}
-"""The function of each step. It takes the output directory, and whether to use tiny sizes."""
-
-
-@evaluation.evaluation_entry_point
-def main(arguments: Sequence[str] | None = None) -> int:
-    parser = argparse.ArgumentParser(prog="python -m tests.docs.performance_run", description=__doc__)
-    parser.add_argument("steps", nargs="*", metavar="STEP", help=f"any of {', '.join(STEPS)} (default: all)")
-    parser.add_argument("--quick", type=Path, metavar="DIRECTORY", help="only try the steps, and write to DIRECTORY")
-    options = parser.parse_args(arguments)
-    if unknown := set(options.steps) - set(STEPS):
-        parser.error(f"unknown step {min(unknown)}; choose from {', '.join(STEPS)}")
-    out = options.quick or STORED_RUN_DIR
-    out.mkdir(parents=True, exist_ok=True)
-    for step in options.steps or STEPS:
-        started_at = time.monotonic()
-        try:
-            STEPS[step](out, options.quick is not None)
-        except GlassraftError as error:
-            print(f"{step}: {error}", file=sys.stderr)
-            return 1
-        print(f"{step}: measured in {time.monotonic() - started_at:.0f} s", flush=True)
-    return 0
-
-
-if __name__ == "__main__":
-    sys.exit(main())
+def build_report_section(name: str, cells: ValuesByCell) -> ReportSection:
+    """Return a table with the median and range of each cell, and a sentence that counts the repetitions."""
+    table = TABLES[name]
+    rows = dict.fromkeys(row for row, _ in cells)
+    columns = dict.fromkeys(column for _, column in cells)
+    shown = {labels: workers.format_median_and_range(values) for labels, values in cells.items()}
+    body = [(row, *(shown.get((row, column), "") for column in columns)) for row in rows]
+    count = max(map(len, cells.values()))
+    method = f"Medians and ranges of {format_count(count, table.repetition)}." if table.repetition else ""
+    return ReportSection(name, method, [(table.heading, *columns), *body])
