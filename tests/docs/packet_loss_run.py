@@ -1,8 +1,10 @@
-"""Run the experiments of the packet loss tutorial, and replace its tables and its plot.
+"""Run the experiments of the packet loss tutorial, and write the page with new tables and a new plot.
 
-Run `python -m tests.docs.packet_loss_run` on an idle host. It takes about 15 minutes.
+To replace the published page, run `python -m tests.docs.packet_loss_run --out docs/tutorials` on an idle host. It takes
+about 15 minutes.
 """
 
+import argparse
 import csv
 import os
 import platform
@@ -11,9 +13,11 @@ import shutil
 import subprocess
 import sys
 import tempfile
+from collections.abc import Sequence
 from pathlib import Path
 
 import glassraft
+from glassraft.evaluation.harness.cli_options import add_out_option
 from tests.support.examples import find_examples
 from tests.support.scripts import ROOT
 
@@ -64,7 +68,7 @@ def format_median_and_range(values: tuple[str, ...]) -> str:
     return median if ordered[0] == ordered[-1] else f"{median} ({ordered[0]} to {ordered[-1]})"
 
 
-def replace_table(name: str, runs: list[list[list[str]]]) -> None:
+def replace_table(page: Path, name: str, runs: list[list[list[str]]]) -> None:
     """Replace a table with the medians and ranges of several runs."""
     host = f"Python {platform.python_version()} on {platform.system()} with {os.cpu_count()} cores"
     lines = [f"Medians and ranges of {len(runs)} runs of Glassraft {glassraft.__version__}, with {host}:", ""]
@@ -76,17 +80,24 @@ def replace_table(name: str, runs: list[list[list[str]]]) -> None:
     lines += [f"| {' | '.join(row)} |" for row in (header, ["---"] * len(header), *body)]
     section = "\n".join(lines)
     pattern = rf"(<!-- {name}: .*? -->\n).*?(<!-- /{name} -->)"
-    text = re.sub(pattern, rf"\g<1>{section}\n\g<2>", PAGE.read_text(encoding="utf-8"), flags=re.DOTALL)
-    PAGE.write_text(text, encoding="utf-8", newline="\n")
+    text = re.sub(pattern, rf"\g<1>{section}\n\g<2>", page.read_text(encoding="utf-8"), flags=re.DOTALL)
+    page.write_text(text, encoding="utf-8", newline="\n")
 
 
-def main() -> None:
+def main(arguments: Sequence[str] | None = None) -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    add_out_option(parser)
+    page = parser.parse_args(arguments).out / PAGE.name
+    page.parent.mkdir(parents=True, exist_ok=True)
+    page.write_bytes(PAGE.read_bytes())
     with tempfile.TemporaryDirectory() as directory:
         experiments = read_experiments()
-        replace_table("heartbeat", [vary_heartbeat(experiments["packet-loss"], Path(directory)) for _ in range(RUNS)])
+        runs = [vary_heartbeat(experiments["packet-loss"], Path(directory)) for _ in range(RUNS)]
+        replace_table(page, "heartbeat", runs)
         for name, source in experiments.items():
-            replace_table(name, [run_experiment(name, source, Path(directory)) for _ in range(RUNS)])
-        shutil.copyfile(Path(directory, "results", "packet-loss.png"), PAGE.with_suffix(".png"))
+            replace_table(page, name, [run_experiment(name, source, Path(directory)) for _ in range(RUNS)])
+        shutil.copyfile(Path(directory, "results", "packet-loss.png"), page.with_suffix(".png"))
+    print(f"wrote {page} and its plot")
 
 
 if __name__ == "__main__":

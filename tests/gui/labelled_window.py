@@ -1,12 +1,16 @@
 """Render the picture of docs/window.md: the simple view after a submission, with a number on each panel.
 
-    python -m tests.gui.labelled_window
+    python -m tests.gui.labelled_window --out docs
 
 This is a script, not a test. It replays a stored recording, needs no display, and takes its fonts from matplotlib.
 """
 
+import argparse
+from collections.abc import Sequence
+
 import matplotlib as mpl
 
+from glassraft.evaluation.harness.cli_options import add_out_option
 from glassraft.gui.drawing.layout import Box, simplify_layout
 from glassraft.gui.drawing.shapes import Circle, DisplayList, Text, TextWidthFunction
 from glassraft.gui.drawing.theme import LIGHT_THEME
@@ -14,9 +18,8 @@ from glassraft.gui.export import typeface
 from glassraft.gui.export.screenshot import write_image
 from glassraft.gui.view_state import LEGEND_PARTS
 from tests.gui.simulated_viewing import watch_submission
-from tests.support.scripts import ROOT
 
-OUTPUT = ROOT / "docs" / "window.png"
+FILE_NAME = "window.png"
 SIZE = 1200, 680
 AFTER_SUBMISSION_S = 7.0
 LABELLED_PANELS = ("cluster", "tabs", "queue", "logs")
@@ -48,10 +51,14 @@ def draw_window(measure: TextWidthFunction) -> list[tuple[Box, DisplayList]]:
     return [(boxes[name], panel) for name, panel in panels.items()]
 
 
-def main() -> None:
+def main(arguments: Sequence[str] | None = None) -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    add_out_option(parser)
+    output = parser.parse_args(arguments).out / FILE_NAME
+    output.parent.mkdir(parents=True, exist_ok=True)
     typeface.FONT_DIRECTORIES = (mpl.get_data_path(),)  # type: ignore[misc, assignment]
-    write_image(OUTPUT, "Glassraft", SIZE, LIGHT_THEME, draw_window)
-    print(f"{OUTPUT}: {OUTPUT.stat().st_size // 1000} kB")
+    write_image(output, "Glassraft", SIZE, LIGHT_THEME, draw_window)
+    print(f"{output}: {output.stat().st_size // 1000} kB")
 
 
 if __name__ == "__main__":

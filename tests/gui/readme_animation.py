@@ -1,10 +1,11 @@
 """Render the README's animation: an entry is lost at one copy and retried, and another is safe at three.
 
-    python -m tests.gui.readme_animation
+    python -m tests.gui.readme_animation --out docs
 
 This is a script, not a test. It records five real nodes, needs no display, and takes its fonts from matplotlib.
 """
 
+import argparse
 import tempfile
 from collections.abc import Iterator, Sequence
 from pathlib import Path
@@ -12,6 +13,7 @@ from pathlib import Path
 import matplotlib as mpl
 from PIL import Image
 
+from glassraft.evaluation.harness.cli_options import add_out_option
 from glassraft.gui.drawing.layout import simplify_layout
 from glassraft.gui.drawing.theme import LIGHT_THEME
 from glassraft.gui.export import typeface
@@ -19,9 +21,8 @@ from glassraft.gui.view_state import LEGEND_PARTS
 from tests.gui.frame_renderer import measure_text, render_panel
 from tests.gui.recordings import kill_at_one_copy_and_at_three, record
 from tests.gui.simulated_viewing import watch_submission
-from tests.support.scripts import ROOT
 
-OUTPUT = ROOT / "docs" / "job-survives.gif"
+FILE_NAME = "job-survives.gif"
 SIZE = 1200, 680
 FRAME_S = 0.1
 BEFORE_SUBMISSION_S = 1.0
@@ -60,13 +61,17 @@ def save_gif(frames: Sequence[Image.Image], file: Path) -> None:
     first.save(file, save_all=True, append_images=rest, duration=durations_ms, loop=0, optimize=True)
 
 
-def main() -> None:
+def main(arguments: Sequence[str] | None = None) -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    add_out_option(parser)
+    output = parser.parse_args(arguments).out / FILE_NAME
+    output.parent.mkdir(parents=True, exist_ok=True)
     typeface.FONT_DIRECTORIES = (mpl.get_data_path(),)  # type: ignore[misc, assignment]
     with tempfile.TemporaryDirectory() as directory:
         record(kill_at_one_copy_and_at_three, Path(directory))
         frames = list(render_frames(Path(directory)))
-    save_gif(frames, OUTPUT)
-    print(f"{OUTPUT}: {len(frames)} frames, {OUTPUT.stat().st_size // 1000} kB")
+    save_gif(frames, output)
+    print(f"{output}: {len(frames)} frames, {output.stat().st_size // 1000} kB")
 
 
 if __name__ == "__main__":
