@@ -131,6 +131,9 @@ class RpcRequestHandler(SimpleXMLRPCRequestHandler):
 
     def send_error(self, code: int, message: str | None = None, explain: str | None = None) -> None:
         """Send an HTTP error, then drain the input: closing with unread data could discard the response."""
+        if self.server_connection.is_closing:  # A stopping server may have cut off a valid request itself.
+            self.close_connection = True
+            return
         super().send_error(code, message, explain)
         self.wfile.flush()
         self.server_connection.set_close_deadline(REJECTED_REQUEST_DRAIN_TIMEOUT_S)
@@ -157,6 +160,13 @@ class RpcRequestHandler(SimpleXMLRPCRequestHandler):
         """Serve a POST request, subject to the limit on concurrent large calls."""
         with self.rpc_server.limit_concurrent_large_calls(int(self.headers["Content-Length"])):
             super().do_POST()
+
+    def decode_request_content(self, data: bytes) -> bytes | None:
+        """Decode the body. If it is incomplete, return None and close the connection, as the fast path does."""
+        if len(data) < int(self.headers["Content-Length"]):
+            self.close_connection = True
+            return None
+        return super().decode_request_content(data)
 
     def is_rpc_path_valid(self) -> bool:
         """Return True if the request path, without its query string, is an RPC endpoint."""

@@ -18,6 +18,7 @@ import pytest
 from glassraft.errors import ConfigError
 from glassraft.rpc.client import Connection
 from glassraft.rpc.codec import encode_call
+from glassraft.rpc.connection import ServerConnection
 from glassraft.rpc.fast_http import build_request
 from glassraft.rpc.server import RpcServer
 from glassraft.rpc.sockets import AddressNotAvailable
@@ -543,6 +544,24 @@ def test_stop_completes_call_in_progress(serve: Serve, connect_raw: Any) -> None
     assert b"Connection: close" in head
     assert client.read_all() == b""
     stopper.join(TIMEOUT_S)
+
+
+@pytest.mark.parametrize("last_sent", [b"POST /RPC2", b"Content-Type: text/", b"\r\n\r\n", b"<methodName>"])
+def test_valid_request_that_a_stop_cuts_off_is_not_reported_as_malformed(
+    serve: Serve, connect_raw: Any, monkeypatch: pytest.MonkeyPatch, last_sent: bytes
+) -> None:
+    """A client must retry such a call, which a closed connection asks for and an error does not."""
+    has_begun = threading.Event()
+    set_deadline = ServerConnection.set_request_deadline
+    monkeypatch.setattr(ServerConnection, "set_request_deadline", lambda *args: (set_deadline(*args), has_begun.set()))
+    served = serve()
+    client = connect_raw(served.port)
+    request = deferred_request("User-Agent: another client")
+    client.send(request[: request.index(last_sent) + len(last_sent)])
+    assert has_begun.wait(TIMEOUT_S)
+    served.server.stop(0.2)
+    with contextlib.suppress(ConnectionError):
+        assert client.read_all() == b""
 
 
 def test_stop_closes_idle_connections_and_frees_port(serve: Serve, connect: Connect, connect_raw: Any) -> None:
