@@ -1,9 +1,9 @@
 """Checks under Wine: a cluster in a console, the keys of a lesson, and a selection of the default tests.
 
 Arguments replace that selection, so `.ci/wine.py tests` runs all default tests except those that need Django, a web
-server or Pydantic, which Wine 8 cannot load. The script installs conda-forge's Python for Windows with micromamba, in a
-temporary directory, and uses its own ports, display and Wine prefix. It needs wine, micromamba, Xvfb and xdotool, and
-exits with status 0 if every step succeeds.
+server or Pydantic. The script installs conda-forge's Python for Windows with micromamba, in a temporary directory, and
+uses its own ports, display and Wine prefix. It needs wine, MinGW's linker, micromamba, Xvfb and xdotool, and exits with
+status 0 if every step succeeds.
 
 Two faults of Wine 8 can cause a hang. In either case, stop the script and run it again:
 
@@ -32,7 +32,8 @@ from tests.support.live_cluster import PortAllocator, write_config  # noqa: E402
 from tests.support.requirements import REQUIRE_ALL_ENV_VAR  # noqa: E402
 from tests.support.terminal_program import run_on_terminal  # noqa: E402
 
-PROGRAMS = ("wine", "wineserver", "micromamba", "Xvfb", "xdotool")
+LINKER = "x86_64-w64-mingw32-ld"
+PROGRAMS = ("wine", "wineserver", LINKER, "micromamba", "Xvfb", "xdotool")
 PYTHON_VERSION = "3.14"
 """The newest version for Windows that micromamba finds on conda-forge."""
 
@@ -87,6 +88,14 @@ def install_python(directory: Path) -> None:
     shutil.copy(ROOT / ".ci" / "wine_sockets.py", site_packages)
     # Wine 8 lacks CopyFile2, and Python copies files without it if it is missing.
     (site_packages / "wine.pth").write_text("import wine_sockets, _winapi; del _winapi.CopyFile2\n", encoding="utf-8")
+    link_random_library(directory)
+
+
+def link_random_library(directory: Path) -> None:
+    """Create bcryptprimitives.dll, which Wine 8 lacks and Hypothesis needs. It forwards to an older function."""
+    definition = directory / "bcryptprimitives.def"
+    definition.write_text("EXPORTS\nProcessPrng = advapi32.SystemFunction036\n", encoding="utf-8")
+    subprocess.run([LINKER, "--shared", "--entry=0", "-o", definition.with_suffix(".dll"), definition], check=True)
 
 
 def check_out_with_crlf(scratch: Path, target: Path) -> None:
