@@ -111,7 +111,7 @@ def test_plain_pytest_skips_the_tests_of_missing_packages_and_names_the_remedy_o
     assert result.stdout.count("python -m tests") == 1
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 @pytest.mark.parametrize("variable", [runner.PREPARED_ENV_VAR, REQUIRE_ALL_ENV_VAR])
 def test_missing_package_or_timeout_plugin_is_an_error_under_the_runner_and_in_ci(variable: str) -> None:
     result = run_pytest_without_packages("tests/raft/test_log.py", **{variable: "1"})

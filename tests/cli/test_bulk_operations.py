@@ -15,7 +15,7 @@ from glassraft.errors import NoQuorum
 from tests.conftest import MakeCluster
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_jobs_are_cancelled_retried_and_purged_by_filter(make_cluster: MakeCluster, call: Any) -> None:
     target = ("--cluster", make_cluster(1).config.path)
     assert call("batches", "open", "night", *target)[0] == 0

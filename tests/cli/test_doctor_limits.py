@@ -14,7 +14,7 @@ from tests.conftest import MakeCluster
 from tests.support.live_cluster import eventually, write_config
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_full_queue_is_logged_once_and_reported_with_remedy(make_cluster: MakeCluster) -> None:
     config = make_cluster(1).config
     with JobQueue(config.path) as queue:

@@ -91,7 +91,7 @@ def test_run_that_is_skipped_by_catch_up_or_a_pause_is_not_reported(queue, is_pa
     assert (queue.fire(for_ms=None)["event"], list_reports(queue)) == ("skipped", [])
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_held_key_fails_doctor_and_raises_the_metric(make_cluster, capsys):
     config = make_cluster(1).config
     with JobQueue(config.path) as queue:

@@ -120,7 +120,7 @@ def test_most_up_to_date_log_is_chosen_among_undamaged_nodes(call: Call, tmp_pat
     assert call("inspect", "--config", config.path, "--id", 2).status == 0
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 @pytest.mark.parametrize("release", ["ef30842", "56c858f"])
 def test_released_files_are_shown_and_exported_without_migration(call: Call, tmp_path: Path, release: str) -> None:
     extract(f"{release}.tar.xz", tmp_path)
@@ -186,6 +186,7 @@ def test_export_finds_jobs_on_both_sides_of_zeroed_page(call: Call, tmp_path: Pa
 
 
 @pytest.mark.thorough
+@pytest.mark.sampled(2, others="lengthy")
 @pytest.mark.parametrize("file", ["raft", "queue"])
 @pytest.mark.parametrize("kept_bytes", [None, 0, 100, 3 * 4096])
 def test_other_file_is_shown_if_one_is_missing_or_truncated(

@@ -286,6 +286,7 @@ def create_objects_before_upgrade(queue: JobQueue, name: str) -> str:
 
 
 @pytest.mark.thorough
+@pytest.mark.sampled(25, others="lengthy")
 @pytest.mark.parametrize(
     ("use", "variant"),
     [

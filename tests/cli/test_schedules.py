@@ -13,7 +13,7 @@ from glassraft.client.client import JobQueue
 from tests.conftest import MakeCluster
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_schedules_are_added_shown_run_and_dropped(
     make_cluster: MakeCluster, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -56,7 +56,7 @@ def test_schedules_are_added_shown_run_and_dropped(
         assert message in err
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_add_shows_the_zone_and_the_replaced_schedule(
     make_cluster: MakeCluster, capsys: pytest.CaptureFixture[str]
 ) -> None:

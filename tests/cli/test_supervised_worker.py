@@ -22,7 +22,7 @@ def hang():
 """
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_running_job_is_released_without_a_grace_period(make_cluster: MakeCluster, tmp_path: Path) -> None:
     config = make_cluster(1).config.path
     (tmp_path / "hanging.py").write_text(TASKS, encoding="utf-8")

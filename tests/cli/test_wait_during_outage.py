@@ -95,7 +95,7 @@ sys.exit(main())
 """
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 @pytest.mark.parametrize("command", ["wait c16j00", SUBMISSIONS[1]])
 def test_ctrl_c_exits_with_status_130_if_stderr_is_a_closed_pipe(transport, command, monkeypatch):
     monkeypatch.setenv("PYTHONPATH", str(ROOT))

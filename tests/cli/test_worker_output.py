@@ -51,7 +51,7 @@ logging.error("failed", exc_info=ValueError("\\x1b[2J"))
     assert lines[-1].endswith("ValueError: \\x1b[2J")
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 @pytest.mark.parametrize(("level", "told"), [("info", True), ("warning", False)])
 def test_warning_log_level_omits_successful_jobs(make_cluster: MakeCluster, level: str, told: bool) -> None:
     config = make_cluster(1).config.path
@@ -108,7 +108,7 @@ for message in ("filtered", "printed"):
     assert process.stderr == "printed\n"
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_burst_runs_a_chain_and_leaves_a_delayed_job(make_cluster: MakeCluster) -> None:
     config = make_cluster(1).config.path
     with JobQueue(config) as queue:

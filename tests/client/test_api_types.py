@@ -209,7 +209,7 @@ def exercise_cluster(check, queue):
     check(queue.workers.list)
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_types_match_real_responses(make_cluster, monkeypatch):
     check, clock = Checker(), testing.ManualClock()
     with JobQueue(make_cluster(1).config.path) as queue:

@@ -256,7 +256,7 @@ def test_forked_child_does_not_wait_for_parent_call() -> None:
         first.result()
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_concurrent_submits_and_completes_apply_once_and_reject_only_bad_ones(make_cluster: MakeCluster) -> None:
     cluster = make_cluster(1)
     with JobQueue(cluster.config.path) as queue, ThreadPoolExecutor(16) as threads:

@@ -173,6 +173,7 @@ def assert_equivalent(calls: Sequence[Call]) -> None:
 
 
 @pytest.mark.thorough
+@pytest.mark.sampled(10, others="lengthy")
 @pytest.mark.parametrize(
     ("make_call", "seed"),
     [

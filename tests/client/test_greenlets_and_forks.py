@@ -65,6 +65,7 @@ def meeting_server(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[t
     server.stop()
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("patch", ["before", "after"])
 def test_greenlets_wait_concurrently_and_get_their_own_responses(
     meeting_server: tuple[int, str], patch: str, tmp_path: Path

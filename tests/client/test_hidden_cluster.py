@@ -56,7 +56,7 @@ def test_cluster_that_the_test_selects_is_not_hidden(default_cluster, tmp_path, 
         assert look_up_port() == 2
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_subprocess_submits_to_the_default_cluster_only_outside_an_isolated_test(make_cluster, monkeypatch):
     path = make_cluster(1).config.path
     monkeypatch.setenv("GLASSRAFT_CLUSTER", str(path))

@@ -246,7 +246,7 @@ class TestOwnFixture:
 """
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_fixture_that_precedes_job_queue_does_not_reach_the_cluster(closed_address, tmp_path, monkeypatch):
     (tmp_path / "test_app.py").write_text(FIXTURE_ORDER_TESTS, encoding="utf-8")
     monkeypatch.setenv("PYTHONPATH", str(ROOT))

@@ -9,7 +9,7 @@ import pytest
 import glassraft
 from glassraft import BadArgument, Fault, GiveUp, JobQueue, chain, current_job, group, task
 from glassraft.testing import ManualClock, drain, isolated_queue
-from tests.support.sampling import mostly_thorough
+from tests.support.sampling import mostly_lengthy
 
 
 class Work(NamedTuple):
@@ -167,7 +167,7 @@ class RandomSubmitter:
                 raise
 
 
-@pytest.mark.parametrize("seed", mostly_thorough(range(30), 0, 1))
+@pytest.mark.parametrize("seed", mostly_lengthy(range(30), 0, 1))
 def test_acknowledged_submission_runs_its_own_task_or_raises(queue: JobQueue, clock: ManualClock, seed: int) -> None:
     user = RandomSubmitter(queue, seed)
     for _ in range(10):

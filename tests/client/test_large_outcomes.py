@@ -96,7 +96,7 @@ def test_payload_limit_counts_utf8_bytes_exactly(text: str) -> None:
         encode_payload(text, "result", SizeLimits(max_payload_bytes=size - 1))
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 @pytest.mark.parametrize(("character", "size"), [("ж", 2), ("😀", 4), ("\ud800", 2), ("\x7f", 6), ('"', 2)])
 def test_largest_result_fits_into_a_command(character: str, size: int) -> None:
     text = character * ((MAX_PAYLOAD_BYTES - 2) // size)

@@ -125,7 +125,7 @@ def with_restored_prune_time(job: dict[str, Any], found: dict[str, Any]) -> dict
     return job | {"prune_ms": now["prune_ms"]}
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_cluster_keeps_serving_during_backup(make_cluster: MakeCluster, tmp_path: Path) -> None:
     """The backup causes no election, and contains every job that was acknowledged before it started."""
     cluster = make_cluster(3, heartbeat_ms=100, election_timeout_ms=(1_000, 2_000))  # long timeouts for a loaded host
@@ -148,7 +148,7 @@ def test_cluster_keeps_serving_during_backup(make_cluster: MakeCluster, tmp_path
     eventually(lambda: not list(cluster.config.folders.data.glob("*.backup.db*")))
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_killed_backup_does_not_create_target_file(make_cluster: MakeCluster, tmp_path: Path) -> None:
     cluster = make_cluster(1)
     with JobQueue(cluster.config.path) as queue:
@@ -164,7 +164,7 @@ def test_killed_backup_does_not_create_target_file(make_cluster: MakeCluster, tm
         queue.backup(tmp_path / "b").verify_checksum()  # succeeds once the node has abandoned the first backup
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_all_nodes_must_restore_same_backup(
     backups: tuple[Path, Path, str], ports: PortAllocator, tmp_path: Path, run_node: RunNode
 ) -> None:
@@ -189,7 +189,7 @@ def test_all_nodes_must_restore_same_backup(
         assert [each["id"] for each in queue.list()["jobs"]] == [job]
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_new_once_with_backup_expires_sessions_and_works_for_restart(
     backups: tuple[Path, Path, str], ports: PortAllocator, tmp_path: Path, run_node: RunNode
 ) -> None:

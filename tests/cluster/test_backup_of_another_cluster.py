@@ -60,7 +60,7 @@ def test_backup_whose_cluster_is_unreadable_is_kept(tmp_path: Path) -> None:
     assert path.read_bytes() == damaged
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_empty_cluster_keeps_the_backup_and_a_restored_one_replaces_it(
     make_cluster: MakeCluster, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:

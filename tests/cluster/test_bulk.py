@@ -14,7 +14,7 @@ JOB_COUNT = 6_000
 TIMEOUT_S = 120.0
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_bulk_operation_survives_leader_failure_and_does_not_block_submit(make_cluster: MakeCluster) -> None:
     cluster = make_cluster(3)
     with JobQueue(str(cluster.config.path)) as queue:
@@ -33,7 +33,7 @@ def test_bulk_operation_survives_leader_failure_and_does_not_block_submit(make_c
         assert len({state["digest"] for state in cluster.wait_until_caught_up().values()}) == 1
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_batch_counts_survive_leader_change(make_cluster: MakeCluster) -> None:
     cluster = make_cluster(3)
     with JobQueue(str(cluster.config.path)) as queue:
@@ -54,7 +54,7 @@ def test_batch_counts_survive_leader_change(make_cluster: MakeCluster) -> None:
         assert queue.take("w", ["total"], wait=TIMEOUT_S / 4)[0]["id"] == total
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_large_command_replicates_despite_encoding_overhead(make_cluster: MakeCluster) -> None:
     """The call is 7 MB, but the AppendEntries request is 8.7 MB, because it nests JSON within JSON.
 

@@ -54,6 +54,7 @@ def test_config_option_is_accepted_before_or_after_command(command: str, monkeyp
         assert cluster.parse_arguments().config == "mine.json"
 
 
+@pytest.mark.lengthy
 def test_sigterm_stops_the_cluster_with_no_election_and_no_warning(make_config, run_cluster):
     """An election timeout of 2 to 3 s keeps a busy host from causing an election or a warning."""
     config = make_config(3, heartbeat_ms=20, election_timeout_ms=(2000, 3000))
@@ -79,6 +80,7 @@ def test_signal_during_startup_exits_with_0(make_config: MakeConfig, run_cluster
     assert process.wait_for_exit() == 0
 
 
+@pytest.mark.lengthy
 def test_repeated_signal_stops_all_nodes(make_config: MakeConfig, run_cluster: RunCluster) -> None:
     process = run_cluster(make_config(2), "--no-worker")
     process.wait_for_leader()
@@ -137,6 +139,7 @@ sys.exit(cluster.main())
 """
 
 
+@pytest.mark.lengthy
 def test_flood_to_unread_output_stalls_neither_a_job_nor_the_stop(make_config: MakeConfig, tmp_path: Path) -> None:
     config = make_config(1)
     tasks = tmp_path / "floods.py"
@@ -172,6 +175,7 @@ def last_leader(process: ClusterProcess) -> int:
     return [int(line[1]) for line in process.lines if "is the leader in term" in line][-1]
 
 
+@pytest.mark.lengthy
 def test_killed_node_is_not_restarted_and_loss_of_quorum_is_reported(
     make_config: MakeConfig, run_cluster: RunCluster
 ) -> None:
@@ -202,6 +206,7 @@ def test_ports_in_use_fail_with_one_line_error(make_config: MakeConfig, run_clus
     assert config.raft_file(1).exists()
 
 
+@pytest.mark.lengthy
 def test_fresh_does_not_delete_files_of_running_cluster(make_config: MakeConfig, make_cluster: MakeCluster) -> None:
     running: Cluster = make_cluster(1)
     config = make_config(1, folders={"data": str(running.config.folders.data)})
@@ -254,6 +259,7 @@ def test_remote_address_fails_with_advice_to_run_node_py(
     assert "run python node.py --id N on each" in lines[-1]
 
 
+@pytest.mark.lengthy
 def test_node_count_applies_to_later_starts_until_fresh(make_config: MakeConfig, run_cluster: RunCluster) -> None:
     """An even number of nodes causes a warning, and `--fresh` deletes only the cluster's own files."""
     config = make_config(2)
@@ -281,6 +287,7 @@ def test_node_count_applies_to_later_starts_until_fresh(make_config: MakeConfig,
     start_and_stop(expected=(1, 2))
 
 
+@pytest.mark.lengthy
 def test_cluster_starts_only_if_majority_still_has_its_files(make_config: MakeConfig, run_cluster: RunCluster) -> None:
     config = make_config(3)
     create_cluster_files(config, 1, 3)
@@ -298,6 +305,7 @@ def test_cluster_starts_only_if_majority_still_has_its_files(make_config: MakeCo
     assert minority.wait_for_exit() == 2
 
 
+@pytest.mark.lengthy
 def test_missing_display_falls_back_to_headless(make_config: MakeConfig, run_cluster: RunCluster) -> None:
     process = run_cluster(make_config(1), "--no-worker", display=":no-such-display")
     process.wait_for_line(r"^cluster: cannot open a window: .*; use --headless to run without a window$")

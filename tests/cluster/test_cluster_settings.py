@@ -29,7 +29,7 @@ def test_payload_limit_follows_cluster_setting(make_cluster: MakeCluster) -> Non
             queue.submit("t", large)
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_cli_sets_shows_and_validates_cluster_settings(
     make_cluster: MakeCluster, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -61,7 +61,7 @@ def test_cli_sets_shows_and_validates_cluster_settings(
         assert capsys.readouterr().err.count("\n") == 1
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_job_with_unknown_task_dies_after_time_limit(make_cluster: MakeCluster) -> None:
     with JobQueue(str(make_cluster(1).config.path)) as queue:
         queue.set_cluster(unknown_task_for=1)

@@ -78,6 +78,7 @@ def test_attached_controls_offer_changes_only_with_faults_and_never_act_on_proce
             assert controls.can_perform_operation(action, 1) == (False, "this window did not start the nodes")
 
 
+@pytest.mark.lengthy
 def test_attached_controls_submit_a_job_and_isolate_the_leader_which_steps_down(make_cluster: MakeCluster) -> None:
     cluster = make_cluster(3, allow_faults=True)
     cluster.leader()
@@ -111,6 +112,7 @@ def messages_between(
     return [each for each in messages if each.src in senders and each.dst in receivers]
 
 
+@pytest.mark.lengthy
 def test_link_delay_loss_and_one_way_cut_take_effect_and_heal(make_cluster: MakeCluster) -> None:
     """The faults apply to the links of two nodes, and the test passes whichever of the two is the leader."""
     cluster = make_cluster(5, allow_faults=True, heartbeat_ms=20, election_timeout_ms=(1_000, 1_500))
@@ -152,6 +154,7 @@ def test_link_delay_loss_and_one_way_cut_take_effect_and_heal(make_cluster: Make
     assert all(state["role"] in ("leader", "follower") for state in agreed.values())
 
 
+@pytest.mark.lengthy
 @pytest.mark.skipif(sys.platform == "win32", reason="Windows cannot pause a process")
 def test_paused_node_does_not_prevent_healing_other_links(make_cluster: MakeCluster) -> None:
     cluster = make_cluster(3, allow_faults=True)
@@ -163,6 +166,7 @@ def test_paused_node_does_not_prevent_healing_other_links(make_cluster: MakeClus
         cluster.leader()  # n1 and n3 form a majority
 
 
+@pytest.mark.lengthy
 def test_cutting_links_requires_allow_faults_and_running_node(make_cluster: MakeCluster) -> None:
     cluster = make_cluster(1)
     with closing(NodeProcessControls(cluster.supervisor)) as controls:
@@ -174,6 +178,7 @@ def test_cutting_links_requires_allow_faults_and_running_node(make_cluster: Make
             controls.set_network_link_faults([(1, 2)], cut=True)
 
 
+@pytest.mark.lengthy
 def test_controls_add_and_remove_node(make_cluster: MakeCluster) -> None:
     cluster = make_cluster(1)
     cluster.leader()

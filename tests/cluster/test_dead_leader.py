@@ -23,7 +23,7 @@ def fast_election_timeouts_s(cluster: Cluster) -> list[float]:
     return [event["duration"] for event in events if event["event"] == "timer" and event["why"] == "leader_is_gone"]
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_killed_leader_triggers_fast_election_but_paused_leader_does_not(make_cluster: MakeCluster) -> None:
     cluster = make_cluster(3, election_timeout_ms=ELECTION_TIMEOUT_MS)
     leader = wait_for_agreed_leader(cluster)
@@ -40,7 +40,7 @@ def test_killed_leader_triggers_fast_election_but_paused_leader_does_not(make_cl
     assert max(eventually(lambda: fast_election_timeouts_s(cluster))) < ELECTION_TIMEOUT_MS[0] / 1_000
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_fast_elections_can_be_disabled(make_cluster: MakeCluster) -> None:
     cluster = make_cluster(3, election_timeout_ms=ELECTION_TIMEOUT_MS, raft={"quick_elections": False})
     leader = wait_for_agreed_leader(cluster)

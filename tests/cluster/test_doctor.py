@@ -59,7 +59,7 @@ def wait_for_findings(cluster: Cluster, *remedies: str) -> list[dict[str, str]]:
     return eventually(check)
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_doctor_passes_healthy_cluster_and_reports_cut_off_or_killed_node(make_cluster: MakeCluster) -> None:
     cluster = make_cluster(3, allow_faults=True)
     leader = cluster.leader().id

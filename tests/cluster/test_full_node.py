@@ -10,7 +10,7 @@ from glassraft.config import Config
 from tests.conftest import MakeCluster
 from tests.support.live_cluster import eventually
 
-pytestmark = pytest.mark.thorough
+pytestmark = pytest.mark.lengthy
 
 TIMEOUT_S = 120
 

@@ -22,7 +22,7 @@ def election_reasons(cluster: Cluster, since_term: int) -> list[str]:
     return [each["why"] for each in candidacies if each["term"] > since_term]
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_lead_command_and_stopping_leader_transfer_leadership_without_failed_submission(
     make_cluster: MakeCluster,
 ) -> None:
@@ -46,7 +46,7 @@ def test_lead_command_and_stopping_leader_transfer_leadership_without_failed_sub
     assert [(end.name, end.returncode, end.reason) for end in cluster.exits] == [(f"n{old.id}", 0, "stopped")]
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 @pytest.mark.skipif(sys.platform == "win32", reason="Windows cannot pause a process")
 def test_paused_follower_does_not_prevent_leader_from_stopping(make_cluster: MakeCluster) -> None:
     cluster = make_cluster(3, **SLOW_TIMINGS)
@@ -59,7 +59,7 @@ def test_paused_follower_does_not_prevent_leader_from_stopping(make_cluster: Mak
     assert cluster.leader(other_than=old.id).id in (paused, other)
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_stopping_whole_cluster_causes_no_election_timeout(make_cluster: MakeCluster) -> None:
     cluster = make_cluster(3, **SLOW_TIMINGS)
     term = cluster.leader().term

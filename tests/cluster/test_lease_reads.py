@@ -8,7 +8,7 @@ from tests.cluster.stdlib_client import StdlibClient
 from tests.conftest import MakeCluster
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_lease_reads_work_before_and_after_leadership_transfer(make_cluster: MakeCluster) -> None:
     cluster = make_cluster(3, raft={"lease_reads": True})
     with StdlibClient(cluster) as client:

@@ -84,7 +84,7 @@ def stop_removed_node(cluster: Cluster, id: int) -> None:
     cluster.config = cluster.config.with_members(addresses)
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_cluster_grows_to_five_and_shrinks_to_three_under_load(make_cluster: MakeCluster, ports: PortAllocator) -> None:
     cluster = make_cluster(3)
     cluster.leader()
@@ -143,7 +143,7 @@ def _try_add_server(client: LeaderClient, id: int, port: int) -> None:
         add_server(client, id, ("127.0.0.1", port), 1.0)
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_cli_lists_and_removes_members_and_removal_survives_restart(
     make_config: MakeConfig, run_cluster: RunCluster
 ) -> None:
@@ -173,7 +173,7 @@ def test_cli_lists_and_removes_members_and_removal_survives_restart(
     assert len(restarted.descendants()) == 2
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_leader_watch_learns_voters_from_cluster(make_cluster: MakeCluster) -> None:
     """The watcher's configuration lists only two of the three voters, so it must learn the third from the cluster."""
     cluster = make_cluster(3)
@@ -188,7 +188,7 @@ def test_leader_watch_learns_voters_from_cluster(make_cluster: MakeCluster) -> N
     assert (results[-1].answering, results[-1].voters, results[-1].majority) == (1, 3, 2)
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_leader_watch_polls_early_if_a_node_exits(make_cluster: MakeCluster, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(leader_discovery, "CONNECTED_POLL_INTERVAL_S", 3600.0)
     cluster = make_cluster(1)
@@ -218,7 +218,7 @@ def remove_and_rejoin(cluster: Cluster, id: int, contact: NodeAddress) -> None:
         node_process.close()
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_member_with_other_address_or_without_files_is_rejected_but_removed_member_rejoins(
     make_cluster: MakeCluster, ports: PortAllocator
 ) -> None:

@@ -19,7 +19,7 @@ from tests.conftest import MakeCluster
 from tests.node.conftest import RunNode
 from tests.support.live_cluster import PortAllocator, eventually, write_config
 
-pytestmark = pytest.mark.thorough
+pytestmark = pytest.mark.lengthy
 
 
 def list_job_ids(config: Config) -> set[str]:

@@ -11,7 +11,7 @@ from glassraft.narration.log_printer import LogPrinter
 from tests.support.live_cluster import Cluster
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_logs_tell_of_a_job_and_a_failover_and_the_trace_has_no_gap(make_config):
     config = make_config(3, log_heartbeats=False)
     with closing(Cluster(config)) as cluster:

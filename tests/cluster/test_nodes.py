@@ -56,7 +56,7 @@ def test_jobs_survive_killing_the_leader_then_a_majority_then_all_nodes(make_clu
     assert job_ids(cluster) == jobs
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 @pytest.mark.skipif(sys.platform == "win32", reason="Windows cannot pause a process")
 def test_paused_leader_is_replaced_and_steps_down_on_resume(make_cluster: MakeCluster) -> None:
     cluster = make_cluster(3)

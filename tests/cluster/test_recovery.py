@@ -41,7 +41,7 @@ def first_line(node: NodeProcess) -> str:
     return node.process.stdout.readline()
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_last_survivor_recovers_and_old_node_must_rejoin(make_cluster: MakeCluster, run_node: RunNode) -> None:
     """The cluster uses secrets, which must remain valid after the recovery."""
     cluster = make_cluster(3, start=False, secrets="secrets.json")
@@ -85,7 +85,7 @@ def test_last_survivor_recovers_and_old_node_must_rejoin(make_cluster: MakeClust
     eventually(lambda: joined.state()["leader_id"])
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_only_most_up_to_date_survivor_can_recover(make_cluster: MakeCluster, run_node: RunNode) -> None:
     cluster = make_cluster(4)
     with JobQueue(cluster.config.path) as queue:

@@ -106,6 +106,7 @@ pytestmark = [
 ]
 
 
+@pytest.mark.lengthy
 def test_node_with_damaged_raft_file_waits_for_majority_and_then_rejoins(make_cluster: MakeCluster) -> None:
     cluster = make_cluster(3)
     job = submit(cluster)
@@ -159,6 +160,7 @@ def test_leader_with_damaged_queue_hands_over_and_is_rebuilt_in_same_process(
     eventually(lambda: repair_events(cluster.config, 1) == ["damage", "snapshot", "done"])
 
 
+@pytest.mark.lengthy
 def test_damaged_arguments_give_retryable_fault_and_leak_nothing(make_cluster: MakeCluster) -> None:
     cluster = make_cluster(3, **STABLE_LEADER)
     with JobQueue(cluster.config.path) as queue:
@@ -188,6 +190,7 @@ def has_only_one_set_of_descriptors(pid: int) -> bool:
     return counts == [0, 1, 0]
 
 
+@pytest.mark.lengthy
 def test_deep_check_reports_damage_although_node_restarts(make_cluster: MakeCluster) -> None:
     cluster = make_cluster(3)
     job = submit(cluster)
@@ -207,6 +210,7 @@ def test_deep_check_reports_damage_although_node_restarts(make_cluster: MakeClus
     assert "has kept the damaged files of 1 repair" in findings[-1].is_so
 
 
+@pytest.mark.lengthy
 def test_leader_changes_membership_only_for_node_that_confirms(make_cluster: MakeCluster) -> None:
     cluster = make_cluster(2, **STABLE_LEADER)
     leader = cluster.leader().id
@@ -224,6 +228,7 @@ def test_leader_changes_membership_only_for_node_that_confirms(make_cluster: Mak
     assert call(cluster, leader, "Rejoin", cluster_id, follower, "", "status")["voters"] == [1, 2]
 
 
+@pytest.mark.lengthy
 def test_removed_node_rejoins_only_if_started_with_join(make_cluster: MakeCluster, run_node: RunNode) -> None:
     cluster = make_cluster(3, **STABLE_LEADER)
     job = submit(cluster)
@@ -240,6 +245,7 @@ def test_removed_node_rejoins_only_if_started_with_join(make_cluster: MakeCluste
     assert local_arguments(cluster, 3, job) == [PAYLOAD]
 
 
+@pytest.mark.lengthy
 def test_only_voter_stops_with_cause_if_raft_file_is_lost(make_config: MakeConfig, run_node: RunNode) -> None:
     config = make_config(1)
     node = run_node(config, "--new").wait_until_leader()
@@ -271,6 +277,7 @@ sys.exit(node.main())
 """
 
 
+@pytest.mark.lengthy
 def test_repair_resumes_after_kill_at_every_step_and_counts_as_one_of_three_per_day(make_cluster: MakeCluster) -> None:
     cluster = make_cluster(3)
     job = submit(cluster)
@@ -296,6 +303,7 @@ def test_repair_resumes_after_kill_at_every_step_and_counts_as_one_of_three_per_
     assert (status, "the disk keeps failing" in errors) == (2, True)
 
 
+@pytest.mark.lengthy
 def test_removal_of_rejoining_node_ends_repair(make_cluster: MakeCluster) -> None:
     cluster = make_cluster(3, **STABLE_LEADER)
     submit(cluster)
@@ -325,6 +333,7 @@ def test_removal_of_rejoining_node_ends_repair(make_cluster: MakeCluster) -> Non
         cluster.kill(3)
 
 
+@pytest.mark.lengthy
 def test_two_of_five_nodes_rejoin_at_once(make_cluster: MakeCluster) -> None:
     cluster = make_cluster(5, limits=SHORT_LOG)
     job = submit(cluster, more_jobs=40)
@@ -339,6 +348,7 @@ def test_two_of_five_nodes_rejoin_at_once(make_cluster: MakeCluster) -> None:
             assert local_arguments(cluster, id, job) == [PAYLOAD]
 
 
+@pytest.mark.lengthy
 def test_node_that_returns_with_older_files_is_told_by_leader_and_rejoins(make_cluster: MakeCluster) -> None:
     cluster = make_cluster(3, **STABLE_LEADER)
     id, data = cluster.followers(cluster.leader().id)[0], cluster.config.folders.data
@@ -354,6 +364,7 @@ def test_node_that_returns_with_older_files_is_told_by_leader_and_rejoins(make_c
     assert local_arguments(cluster, id, job) == [PAYLOAD]
 
 
+@pytest.mark.lengthy
 @pytest.mark.skipif(shutil.which("openssl") is None, reason="needs openssl")
 def test_repair_works_with_secrets_and_tls(make_cluster: MakeCluster) -> None:
     cluster = make_cluster(3, start=False, secrets="secrets.json", tls="tls")

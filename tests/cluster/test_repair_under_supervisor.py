@@ -13,7 +13,7 @@ from tests.cluster.conftest import MakeConfig, RunCluster
 from tests.conftest import MakeCluster
 from tests.node.in_process import create_cluster_files
 
-pytestmark = [pytest.mark.thorough, pytest.mark.skipif(sys.platform != "linux", reason="looks for processes in /proc")]
+pytestmark = [pytest.mark.lengthy, pytest.mark.skipif(sys.platform != "linux", reason="looks for processes in /proc")]
 
 
 def test_repair_is_printed_and_happens_in_one_process(make_config: MakeConfig, run_cluster: RunCluster) -> None:

@@ -9,7 +9,7 @@ from tests.support.live_cluster import eventually
 INTERVAL_MS = 1_000
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_each_due_time_fires_once_despite_leader_failures(make_cluster: MakeCluster) -> None:
     cluster = make_cluster(3)
     with JobQueue(cluster.config.path) as queue:

@@ -13,7 +13,7 @@ from tests.conftest import MakeCluster
 from tests.support.live_cluster import Cluster, eventually
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_low_disk_on_all_nodes_rejects_submissions_and_warns(make_cluster: MakeCluster) -> None:
     """Each node is configured to keep 1 TiB free, which is more than the test's disk has."""
     cluster = make_cluster(3, disk={"min_free_bytes": 2**40, "min_free_percent": 90})
@@ -45,7 +45,7 @@ def restart_with_min_free(cluster: Cluster, node: int, min_free_bytes: int) -> N
     cluster.restart(node)
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_low_disk_on_one_follower_pauses_only_its_replication(make_cluster: MakeCluster) -> None:
     cluster = make_cluster(3)
     low_disk_node = cluster.followers(cluster.leader().id)[0]
@@ -83,7 +83,7 @@ def fill_to_limit(queue: JobQueue) -> list[str]:
     return jobs
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_submissions_over_max_bytes_are_rejected_until_purge(make_cluster: MakeCluster) -> None:
     with JobQueue(str(make_cluster(1).config.path)) as queue:
         jobs = fill_to_limit(queue)

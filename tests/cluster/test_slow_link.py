@@ -13,7 +13,7 @@ from tests.cluster.moved_nodes import start_moved_node
 from tests.node.in_process import create_cluster_files
 from tests.support.live_cluster import ELECTION_WAIT_S, eventually, write_config
 
-pytestmark = pytest.mark.thorough
+pytestmark = pytest.mark.lengthy
 
 BYTES_PER_S = 300_000
 

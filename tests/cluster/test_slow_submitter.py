@@ -23,6 +23,7 @@ def list_job_ids(cluster: Cluster) -> list[str]:
         return [job["id"] for job in queue.list()["jobs"]]
 
 
+@pytest.mark.lengthy
 def test_kill_at_one_copy_loses_the_entry_and_the_retry_creates_one_job(make_cluster: MakeCluster) -> None:
     cluster = make_cluster(3, allow_faults=True, election_timeout_ms=(2_000, 3_000))
     leader = cluster.leader().id
@@ -42,6 +43,7 @@ def test_kill_at_one_copy_loses_the_entry_and_the_retry_creates_one_job(make_clu
     assert {event["node"] for event in find_events(cluster, "slow_replication")} == {leader}
 
 
+@pytest.mark.lengthy
 def test_held_submission_commits_with_the_requested_copy(make_cluster: MakeCluster) -> None:
     cluster = make_cluster(3, allow_faults=True, election_timeout_ms=(2_000, 3_000))
     cluster.leader()

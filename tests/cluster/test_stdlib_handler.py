@@ -23,7 +23,7 @@ sys.exit(node.main())
 """
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_cluster_works_with_stdlib_request_handler(ports: PortAllocator, tmp_path: Path) -> None:
     """The handler uses HTTP/1.1 so that connections stay open. It is slower but otherwise equivalent."""
     config = write_config(tmp_path, ports.take(3), heartbeat_ms=200, election_timeout_ms=(1000, 2000))

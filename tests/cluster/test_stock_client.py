@@ -167,6 +167,7 @@ INVALID_CALLS = [
 ]
 
 
+@pytest.mark.lengthy
 def test_invalid_call_returns_expected_fault_code(make_cluster: MakeCluster) -> None:
     with StdlibClient(make_cluster(1)) as client:
         for method, params, fault in INVALID_CALLS:

@@ -37,6 +37,7 @@ def read_files(directory):
     return {path.name: path.read_bytes() for path in directory.iterdir()}
 
 
+@pytest.mark.lengthy
 @pytest.mark.skipif(sys.platform != "linux", reason="finds the nodes in /proc")
 def test_jobs_survive_a_killed_leader_and_a_restart(make_config, run_cluster, run_node, raft):
     config = make_config(3, heartbeat_ms=100, election_timeout_ms=(600, 1200), disk={"scrub_interval_s": 1})
@@ -60,6 +61,7 @@ def test_jobs_survive_a_killed_leader_and_a_restart(make_config, run_cluster, ru
     assert {event["why"] for event in logged if event["event"] in ("role", "vote")} == {"student"}
 
 
+@pytest.mark.lengthy
 def test_jobs_survive_adding_snapshots_installing_one_and_killing_all_nodes(make_config, run_node, raft):
     limits = {"kept_log_entries": 10, "max_batch_bytes": 4096}
     config = make_config(3, heartbeat_ms=100, election_timeout_ms=(600, 1200), limits=limits)
@@ -99,6 +101,7 @@ def test_jobs_survive_adding_snapshots_installing_one_and_killing_all_nodes(make
     assert (status, "needs `class Raft(SnapshotNode)`" in errors, "Traceback" in errors) == (2, True, False)
 
 
+@pytest.mark.lengthy
 def test_raft_that_never_elects_a_leader_is_reported(make_config, run_cluster, raft):
     shutil.copy(REFERENCE_PATH.with_name("skeleton.py"), raft)
     process = run_cluster(make_config(1), "--raft", str(raft), "--no-worker")
@@ -115,6 +118,7 @@ def test_syntax_error_is_reported_once_before_anything_starts(make_config, run_c
     assert list(raft.parent.iterdir()) == [raft]
 
 
+@pytest.mark.lengthy
 def test_exception_stops_the_node_with_the_students_line(make_config, run_node, raft):
     config = make_config(1)
     raft.write_text(REFERENCE.replace(ON_COMMAND, "        {}['oops']\n"), "utf-8")
@@ -169,6 +173,7 @@ def test_option_beyond_figure_2_is_refused(make_config, raft, option):
     assert f"omit {option}" in errors
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("is_student_first", [False, True])
 def test_the_two_rafts_do_not_bootstrap_together(make_config, run_node, raft, is_student_first):
     config = make_config(2)
@@ -182,6 +187,7 @@ def test_the_two_rafts_do_not_bootstrap_together(make_config, run_node, raft, is
     assert not config.with_student_raft(raft).raft_files()
 
 
+@pytest.mark.lengthy
 def test_neither_raft_touches_the_files_of_the_other(make_config, run_cluster, run_node, raft):
     config = make_config(1)
     lab = config.with_student_raft(raft)
@@ -211,6 +217,7 @@ def test_neither_raft_touches_the_files_of_the_other(make_config, run_cluster, r
     assert 'belongs to the cluster "glassraft"' in fail_to_start(config, "--raft", str(raft))[1]
 
 
+@pytest.mark.lengthy
 def test_damaged_file_is_reported_and_not_repaired(make_config, run_node, raft):
     config = make_config(1)
     run_node(config, "--raft", str(raft), "--new").wait_until_leader().stop()

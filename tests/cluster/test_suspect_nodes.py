@@ -27,7 +27,7 @@ from tests.node.in_process import fail_to_start
 from tests.support.live_cluster import Cluster, eventually, write_config
 
 pytestmark = [
-    pytest.mark.thorough,
+    pytest.mark.lengthy,
     pytest.mark.skipif(sys.platform == "win32", reason="the tests stop nodes with SIGTERM"),
 ]
 

@@ -8,7 +8,7 @@ from tests.conftest import MakeCluster
 from tests.support.live_cluster import eventually
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_reconnected_follower_deposes_leader_and_cluster_recovers(make_cluster: MakeCluster) -> None:
     cluster = make_cluster(3, raft={"pre_vote": False}, allow_faults=True)
     leader = cluster.leader()

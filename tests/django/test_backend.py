@@ -68,7 +68,7 @@ def test_deferred_job_is_submitted_only_by_a_commit(tmp_path: Path) -> None:
     assert process.returncode == 0, process.stderr
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_jobs_enqueued_from_post_save_see_the_committed_rows(address: str, queue: JobQueue, tmp_path: Path) -> None:
     database = json.dumps({"ENGINE": "django.db.backends.sqlite3", "NAME": "shop.db"})
     options = json.dumps({"ENQUEUE_ON_COMMIT": True})
@@ -91,7 +91,7 @@ def test_cases_pass_in_the_project(tmp_path: Path) -> None:
     assert [module for module in modules if f"({module}." not in process.stderr] == []
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_worker_command_runs_discovered_tasks_and_no_others(address: str, queue: JobQueue, tmp_path: Path) -> None:
     host, port = queue.nodes[0]
     config = {"nodes": [{"id": 1, "host": host, "port": port}], "worker": {"slots": 1}}

@@ -8,7 +8,7 @@ from glassraft import JobQueue
 from tests.django.processes import MANAGE, project_environment, running_worker
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_job_submitted_by_name_has_the_attempts_in_the_settings(address: str, queue: JobQueue, tmp_path: Path) -> None:
     job = queue.submit("shop.tasks.fail_by_name", "json", backoff={"delays": [0]})
     command = [*MANAGE, "glassraft_worker", "--concurrency", 1]

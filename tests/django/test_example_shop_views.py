@@ -33,7 +33,7 @@ print(bob.get(f"/orders/{{order}}/").status_code)
 """
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_order_is_shown_only_to_the_visitor_who_placed_it(tmp_path: Path) -> None:
     require_packages("django")
     output, _ = run_script(SCRIPT.format(project=str(ROOT / "examples" / "django_shop")), tmp_path)

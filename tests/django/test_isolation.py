@@ -118,7 +118,7 @@ def take_first_arguments(queue: JobQueue) -> list[object]:
     return [queue.get(job)["args"][0] for job in jobs]
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_jobs_of_a_fixture_that_precedes_job_queue_are_discarded(address: str, queue: JobQueue, tmp_path: Path) -> None:
     (tmp_path / "test_shop.py").write_text(TESTS, encoding="utf-8")
     environment = project_environment(SHOP_CLUSTER=address, PYTEST_DISABLE_PLUGIN_AUTOLOAD="1")
@@ -128,7 +128,7 @@ def test_jobs_of_a_fixture_that_precedes_job_queue_are_discarded(address: str, q
     assert take_first_arguments(queue) == ["kept client", "without job_queue", "selected"]
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 @pytest.mark.parametrize("processes", [1, 2])
 def test_each_test_of_djangos_runner_has_its_own_queue(
     processes: int, address: str, queue: JobQueue, tmp_path: Path
@@ -146,7 +146,7 @@ def test_each_test_of_djangos_runner_has_its_own_queue(
     assert [*tmp_path.glob("glassraft-*")] == []
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_each_test_of_pytest_django_has_its_own_queue(address: str, queue: JobQueue, tmp_path: Path) -> None:
     (tmp_path / "test_shop.py").write_text(PYTEST_DJANGO_TESTS, encoding="utf-8")
     environment = project_environment(SHOP_CLUSTER=address, PYTEST_DISABLE_PLUGIN_AUTOLOAD="1")
@@ -155,7 +155,7 @@ def test_each_test_of_pytest_django_has_its_own_queue(address: str, queue: JobQu
     assert take_first_arguments(queue) == []
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_production_code_that_resembles_a_test_reaches_the_cluster(
     address: str, queue: JobQueue, tmp_path: Path
 ) -> None:

@@ -10,7 +10,7 @@ from tests.support.examples import find_examples
 from tests.support.scripts import ROOT
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_examples_form_a_project_whose_checks_and_test_pass(tmp_path: Path) -> None:
     environment = project_environment(PYTHONPATH=str(ROOT), DJANGO_SETTINGS_MODULE="")
     assert run([*MANAGE, "startproject", "mysite", tmp_path], tmp_path, environment).returncode == 0

@@ -53,7 +53,7 @@ def test_missing_settings_are_reported_in_one_line(settings: str, tmp_path: Path
     assert (process.returncode, "DJANGO_SETTINGS_MODULE" in line) == (2, True)
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 @pytest.mark.parametrize("place", ["task module", "main script"])
 def test_job_processes_get_configured_settings(place: str, address: str, queue: JobQueue, tmp_path: Path) -> None:
     (tmp_path / "prepare.py").write_text(f"{CONFIGURE}configure(CALLBACK=lambda: None)\n")
@@ -65,7 +65,7 @@ def test_job_processes_get_configured_settings(place: str, address: str, queue: 
         assert queue.submit("describe").result(60) == ["shop.Order", "configured"]
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_worker_runs_no_job_if_its_processes_lack_a_setting(address: str, queue: JobQueue, tmp_path: Path) -> None:
     (tmp_path / "main.py").write_text(MAIN_SCRIPT.replace(".run()", ".run(burst=True)"))
     job = queue.submit("describe")
@@ -83,7 +83,7 @@ def database(ports: PortAllocator) -> Iterator[PostgreSQL]:
         yield server
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 @pytest.mark.parametrize(("executor", "max_age"), [("processes", 0), ("processes", None), ("threads", None)])
 def test_jobs_succeed_after_the_database_closes_their_connection(
     executor: str, max_age: int | None, database: PostgreSQL, address: str, queue: JobQueue, tmp_path: Path
@@ -111,7 +111,7 @@ def test_jobs_succeed_after_the_database_closes_their_connection(
         assert is_open(server_process()) or max_age == 0
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_timeout_cancels_the_running_statement(
     database: PostgreSQL, address: str, queue: JobQueue, tmp_path: Path
 ) -> None:

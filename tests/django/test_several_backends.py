@@ -28,7 +28,7 @@ print(declared_elsewhere.using(backend="slow").enqueue().id)
 """
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 @pytest.mark.parametrize("is_enqueued", [False, True])
 def test_worker_supplies_no_option_of_another_backend(
     address: str, queue: JobQueue, tmp_path: Path, is_enqueued: bool

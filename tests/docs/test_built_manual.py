@@ -1,7 +1,7 @@
 """Tests of the built manual in Chromium: the ranking of its search, and its tables on a phone.
 
-The tests build the manual, unless GLASSRAFT_TESTS_MANUAL names the directory of a built one. Continuous integration
-sets that variable and runs them after it has built the website.
+The tests build the manual, unless GLASSRAFT_TESTS_MANUAL names the directory of a built one. `.ci/run --release`
+sets that variable after it has built the website.
 """
 
 import os

@@ -141,6 +141,7 @@ def test_quitting_ends_a_transcript_without_a_traceback(checkout):
     assert "Traceback" not in program.text
 
 
+@pytest.mark.lengthy
 def test_playground_stops_in_the_vote_and_quitting_closes_it(checkout, display, monkeypatch):
     monkeypatch.setenv("DISPLAY", display)
     with run_on_terminal(*documented("visualizer.py"), directory=checkout) as program:
@@ -155,6 +156,7 @@ def test_documented_timings_are_valid(tmp_path):
     assert write_config(tmp_path, [1], **timings).timings.election_timeout_s[0] == 30
 
 
+@pytest.mark.lengthy
 def test_node_skips_the_vote_under_the_launcher_and_stops_in_it_on_a_terminal(checkout, ports):
     write_config(checkout, ports.take(2))
     with run_on_terminal("cluster.py", "--headless", "--no-worker", directory=checkout) as launcher:
@@ -184,6 +186,7 @@ def test_node_skips_the_vote_under_the_launcher_and_stops_in_it_on_a_terminal(ch
     assert "BdbQuit" not in node.text
 
 
+@pytest.mark.lengthy
 def test_task_is_skipped_under_the_launcher_and_the_advised_worker_stops_in_it(checkout, ports):
     write_config(checkout, ports.take(1))
     submit = documented("jobs.py submit")

@@ -120,7 +120,7 @@ def test_comment_names_the_functions_that_decide_the_vote_and_the_append(file):
         assert f"\ndef {function}(" in (ROOT / module).read_text("utf-8")
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_minimal_node_stores_a_value(checkout, ports):
     apply_exercise(checkout, "2")
     option = f"--ports {' '.join(map(str, ports.take(3)))}"
@@ -134,7 +134,7 @@ def test_minimal_node_stores_a_value(checkout, ports):
     assert "JobQueue.apply matches ['put', 'colour']" in mistake.stderr
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_real_node_greets_and_then_keeps_a_value_when_its_leader_is_killed(checkout, ports):
     node_ports = ports.take(3)
     write_config(checkout, node_ports, election_timeout_ms=(600, 1200))
@@ -168,7 +168,7 @@ def run_readers_test(checkout):
     return run(checkout, command)
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 @pytest.mark.parametrize(
     ("file", "correct", "mistaken", "cause"),
     [
@@ -183,7 +183,7 @@ def test_readers_test_shows_why_a_node_has_exited(checkout, file, correct, mista
     assert cause in run_readers_test(checkout).stdout
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_readers_test_passes_without_pytest_plugins(checkout):
     apply_exercise(checkout, "3")
     result = run_readers_test(checkout)
@@ -191,7 +191,7 @@ def test_readers_test_passes_without_pytest_plugins(checkout):
     assert "1 passed" in result.stdout
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_broken_rule_is_found_and_the_window_shows_two_leaders(checkout):
     apply_exercise(checkout, "6")
     [(search, output)] = find_transcripts("6")

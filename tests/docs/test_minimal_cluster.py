@@ -146,7 +146,7 @@ def test_tutorial_names_real_functions_and_sizes() -> None:
         assert all(f"def {function}(" in sources[name] for function in re.findall(r"`(\w+)`", description))
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_clicks_kill_and_restart_the_leader_and_submit_a_job(open_window: OpenWindow) -> None:
     window = open_window(3)
     old_leader = window.leader()
@@ -162,7 +162,7 @@ def test_clicks_kill_and_restart_the_leader_and_submit_a_job(open_window: OpenWi
     window.assert_exits_cleanly()
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_entry_is_not_marked_as_committed_without_a_majority(open_window: OpenWindow, tmp_path: Path) -> None:
     # The leader learns of no stored entry.
     (tmp_path / "deaf.py").write_text(
@@ -176,7 +176,7 @@ def test_entry_is_not_marked_as_committed_without_a_majority(open_window: OpenWi
     assert [row[1] for row in window.rows().values()] == ["white", "white"]
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_paused_leader_blocks_neither_the_window_nor_ctrl_c(open_window: OpenWindow) -> None:
     window = open_window(3)
     paused = window.leader()
@@ -188,7 +188,7 @@ def test_paused_leader_blocks_neither_the_window_nor_ctrl_c(open_window: OpenWin
     window.assert_exits_cleanly()
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_crashed_node_restarts_with_the_corrected_file(open_window: OpenWindow, tmp_path: Path) -> None:
     solution = tmp_path / "my_raft.py"
     correct = "from glassraft.lab.reference import Raft\n"
@@ -245,7 +245,7 @@ window.run()
 """
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_buttons_drive_the_queue_and_any_command_is_drawn(tmp_path: Path, display: str, ports: PortAllocator) -> None:
     environment = os.environ | {"DISPLAY": display, "PYTHONPATH": os.pathsep.join([str(LAUNCHER.parent), str(ROOT)])}
     command = [sys.executable, "-c", QUEUE_SESSION, str(ports.take(1)[0])]

@@ -106,7 +106,7 @@ def test_node_imports_only_the_standard_library_and_the_lab() -> None:
     assert set(modules) - sys.stdlib_module_names == {"glassraft.lab"}
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_tutorial_works_as_printed(minimal_cluster: MakeCluster) -> None:
     cluster = minimal_cluster(3)
     for id in re.findall(r"^    python examples/minimal_node.py (\d)$", TUTORIAL.read_text("utf-8"), re.MULTILINE):
@@ -130,7 +130,7 @@ def test_tutorial_works_as_printed(minimal_cluster: MakeCluster) -> None:
     assert "applied index=1 " in cluster.output(leader)
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_job_text_is_unchanged_after_a_restart(minimal_cluster: MakeCluster) -> None:
     cluster, text = minimal_cluster(1), "<a>&amp; ]]> \x1b\r\n'\" %s \uffff"
     cluster.start(1)
@@ -156,7 +156,7 @@ def test_node_remembers_its_vote_after_a_kill(minimal_cluster: MakeCluster, tmp_
         cluster.kill(1)
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_client_is_not_acknowledged_if_another_leader_replaces_its_entry(minimal_cluster: MakeCluster) -> None:
     cluster = minimal_cluster(3)
     cluster.start(1)
@@ -174,7 +174,7 @@ def test_client_is_not_acknowledged_if_another_leader_replaces_its_entry(minimal
             reply.result()
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 @pytest.mark.parametrize("kills_leader", [False, True])
 def test_client_reports_an_unknown_outcome_instead_of_retrying(
     minimal_cluster: MakeCluster, kills_leader: bool
@@ -193,7 +193,7 @@ def test_client_reports_an_unknown_outcome_instead_of_retrying(
     assert cluster.state_file(leader).read_text().count("once") == 1
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_client_passes_over_a_hung_node(minimal_cluster: MakeCluster) -> None:
     cluster = minimal_cluster(3)
     with socket.create_server(("127.0.0.1", cluster.ports[1])):
@@ -277,7 +277,7 @@ def test_ctrl_c_ends_the_node_without_a_traceback(minimal_cluster: MakeCluster) 
     assert "Traceback" not in cluster.output(1)
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 @pytest.mark.parametrize(
     "solution", [*SOLUTIONS, ROOT / "glassraft/lab/reference_snapshots.py"], ids=lambda path: path.stem
 )
@@ -290,14 +290,8 @@ def test_solution_of_the_lab_keeps_a_job_if_the_leader_dies(solution: Path, mini
     assert cluster.execute("list")[str(job_id)] == "kept"
 
 
-@pytest.mark.parametrize(
-    ("size", "kills"),
-    [
-        pytest.param(3, 5, marks=pytest.mark.thorough),
-        pytest.param(3, 50, marks=pytest.mark.lengthy),
-        pytest.param(5, 50, marks=pytest.mark.lengthy),
-    ],
-)
+@pytest.mark.lengthy
+@pytest.mark.parametrize(("size", "kills"), [(3, 50), (5, 50)])
 def test_no_acknowledged_job_is_lost_in_random_kills(size: int, kills: int, minimal_cluster: MakeCluster) -> None:
     cluster, choices, stopped = minimal_cluster(size), random.Random(size), threading.Event()
     acknowledged: list[tuple[int, str, str]] = []  # The leader, the job's ID and its text.

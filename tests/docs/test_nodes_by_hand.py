@@ -9,7 +9,7 @@ from tests.conftest import MakeCluster
 from tests.support.examples import find_examples
 from tests.support.scripts import ROOT
 
-pytestmark = pytest.mark.thorough
+pytestmark = pytest.mark.lengthy
 
 PAGE = ROOT / "docs" / "tutorials" / "nodes-by-hand.md"
 HEADER_FIELDS = ["id", "clock", "wallMs", "sender", "cluster"]

@@ -26,12 +26,14 @@ def run_shortened(name: str, directory: Path, values: list[int], **constants: in
     return [[float(cell) for cell in row[1:]] for row in rows]
 
 
+@pytest.mark.lengthy
 def test_injected_loss_is_measured_as_lost_messages(tmp_path: Path) -> None:
     without_loss, with_loss = run_shortened("packet-loss", tmp_path, values=[0, 30], DURATION_S=2, HEARTBEAT_MS=50)
     assert without_loss[0] < 10 < with_loss[0] < 50
     assert min(*without_loss[1:], *with_loss[1:]) > 0
 
 
+@pytest.mark.lengthy
 def test_variation_measures_a_downtime_that_includes_the_election_timeout(tmp_path: Path) -> None:
     """The default timeouts and quick elections would both end the downtime sooner."""
     [(median_ms, longest_ms)] = run_shortened("election-timeout", tmp_path, values=[3000], SAMPLES=1)

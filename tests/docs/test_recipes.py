@@ -245,6 +245,7 @@ def check_outage_gives_status_503(recipe: Recipe) -> None:
         assert recipe.request("POST", f"/{error}") == (503, {"error": error})
 
 
+@pytest.mark.lengthy
 def test_flask_task_runs_in_an_application_context_and_an_outage_gives_503(recipe: Recipe, queue: JobQueue) -> None:
     extra_source = read_continuation("shop.py") + FAILING_VIEWS
     recipe.load("web-frameworks.md", "flask", file="shop.py", program="flask", extra_source=extra_source)
@@ -255,6 +256,7 @@ def test_flask_task_runs_in_an_application_context_and_an_outage_gives_503(recip
     assert "Traceback" not in recipe.stop()
 
 
+@pytest.mark.lengthy
 def test_fastapi_tasks_share_the_client_that_a_hook_opens_and_errors_give_503_or_404(
     recipe: Recipe, queue: JobQueue, service: FakeService
 ) -> None:
@@ -277,6 +279,7 @@ def test_fastapi_tasks_share_the_client_that_a_hook_opens_and_errors_give_503_or
     assert "Traceback" not in recipe.stop()
 
 
+@pytest.mark.lengthy
 def test_fastapi_answers_503_without_a_majority_and_the_retry_creates_one_job(
     recipe: Recipe, ports: PortAllocator, tmp_path: Path
 ) -> None:
@@ -319,6 +322,7 @@ def test_fastapi_application_without_a_cluster_fails_at_its_start(recipe: Recipe
     assert "no cluster is specified" in process.stderr
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("has_cluster", [True, False])
 @pytest.mark.parametrize(
     ("file", "module", "program"), [("shop.py", "flask", "flask"), ("api.py", "fastapi", "uvicorn")]
@@ -348,6 +352,7 @@ def test_tested_recipe_drains_its_jobs_and_does_not_reach_or_need_the_cluster(
     assert [job["id"] for job in queue.list()["jobs"]] == jobs_before
 
 
+@pytest.mark.lengthy
 def test_preloaded_gunicorn_answers_concurrent_requests_with_each_worker_class(recipe: Recipe, queue: JobQueue) -> None:
     modules = ("flask", "gunicorn", "gevent")
     recipe.load("web-frameworks.md", *modules, file="shop.py", program="gunicorn", extra_source=WAITING_VIEW)
@@ -364,6 +369,7 @@ def test_preloaded_gunicorn_answers_concurrent_requests_with_each_worker_class(r
     assert "Traceback" not in recipe.stop()
 
 
+@pytest.mark.lengthy
 def test_smallest_setup_runs_a_job(recipe: Recipe, ports: PortAllocator, tmp_path: Path) -> None:
     config = write_config(tmp_path, ports.take(1)).path
     recipe.environment["GLASSRAFT_CLUSTER"] = str(config)
@@ -375,6 +381,7 @@ def test_smallest_setup_runs_a_job(recipe: Recipe, ports: PortAllocator, tmp_pat
         assert queue.submit("answer").result(TIMEOUT_S) == 42
 
 
+@pytest.mark.lengthy
 def test_sentry_gets_one_event_with_the_exception_per_dead_job(recipe: Recipe, service: FakeService) -> None:
     recipe.load("sentry.md", "sentry_sdk", file="billing.py", program="glassraft")
     recipe.environment["SENTRY_DSN"] = f"http://key@{service.address}/1"

@@ -46,6 +46,7 @@ def test_message_headings_are_unique_and_in_backticks() -> None:
 
 
 @pytest.mark.thorough
+@pytest.mark.sampled(2, others="lengthy")
 @pytest.mark.parametrize("heading", HEADINGS)
 def test_quoted_message_occurs_in_a_string_literal(heading: str, sources: list[str]) -> None:
     words = re.findall(r"\w+", heading)

@@ -95,7 +95,7 @@ def test_damage_found_by_a_read_fails_all_later_calls(file: Path) -> None:
                 call()
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 @pytest.mark.usefixtures("unverified_at_open")
 def test_worker_stops_instead_of_running_a_damaged_job(file: Path) -> None:
     flip_bit(file)

@@ -48,7 +48,7 @@ def count_jobs_in_closed_file(directory: Path) -> int:
     return count_jobs(shutil.copy(directory / "queue.db", directory / "copy.db"))
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 @pytest.mark.parametrize("ending", ["", "sys.exit()", "del queue; gc.collect()", "atexit.register(queue.close)"])
 def test_script_without_close_leaves_a_closed_file(tmp_path: Path, ending: str) -> None:
     run_silent_script(tmp_path, OPEN_QUEUE, ending)
@@ -93,7 +93,7 @@ def test_temporary_queue_outlasts_the_exit_handlers_and_is_then_deleted(tmp_path
     assert [path.name for path in tmp_path.iterdir()] == ["script.py"]
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 @needs_fork
 @pytest.mark.parametrize("path", ["queue.db", None])
 def test_exit_of_forked_child_does_not_affect_the_parent(tmp_path: Path, path: str | None) -> None:
@@ -115,7 +115,7 @@ def test_exit_of_forked_child_does_not_affect_the_parent(tmp_path: Path, path: s
     assert path is None or count_jobs_in_closed_file(tmp_path) == 2
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 @needs_fork
 def test_child_that_outlives_its_parent_does_not_touch_the_files(tmp_path: Path) -> None:
     """If the child closed its copy of the connection, SQLite would delete the log of the queue's next owner."""

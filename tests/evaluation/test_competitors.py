@@ -188,7 +188,7 @@ def test_report_shows_the_host_and_the_figures_of_every_round() -> None:
     assert "In memory, one client, ms (p50): 1.00 9.00" in text
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 @pytest.mark.parametrize("kind", COMPETITORS, ids=lambda competitor: competitor.name)
 def test_each_installed_competitor_completes_round(kind: type[Competitor]) -> None:
     if kind.find_missing_dependencies():

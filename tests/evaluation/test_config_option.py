@@ -80,7 +80,7 @@ def test_unusable_file_is_reported_in_one_line_before_anything_is_written(runs, 
     assert [path.name for path in tmp_path.iterdir()] == ["config.json"]
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_real_run_copies_the_settings_but_leaves_addresses_and_data_alone(monkeypatch, tmp_path):
     clusters = []
 

@@ -52,7 +52,7 @@ def test_one_fault_is_replayed_by_its_seed(capsys: pytest.CaptureFixture[str]) -
     assert "waiting: rejoin" in output
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_short_sweep_loses_and_changes_nothing(capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["disk-faults", "--faults", "25"]) == 0, capsys.readouterr().out
 
@@ -141,7 +141,7 @@ def test_replaced_shm_file_excuses_no_other_failure_and_no_other_damage(
     assert (result.outcome, result.detail) == (outcome, "planted")
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_real_leader_that_lost_its_raft_log_is_repaired() -> None:
     wanted = {"file": File.RAFT_WAL, "damage": Damage.LOSS, "moment": Moment.AFTER_KILL, "peers": Peers.LAGGING}
     [seed] = seeds_with(1, is_leader=True, **wanted)

@@ -36,7 +36,7 @@ def test_submission_is_acknowledged_before_the_fault_even_if_client_threads_star
     assert [name for name, *_ in steps.method_calls][:2] == ["queue.submit", "cluster.supervisor.kill"]
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_cluster_fails_over_after_every_kind_of_leader_fault() -> None:
     """An isolated leader is replaced only after an election timeout, whereas a leadership transfer is immediate."""
     results = failover.measure_failovers(failover.SUPPORTED_FAULTS, 1, lambda steps=1, note="": None)

@@ -34,7 +34,7 @@ def test_same_step_on_several_nodes_is_merged_into_one_line():
     ]
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_job_on_real_cluster_is_traced_from_submit_to_purge(capsys):
     with LocalCluster(3) as cluster:
         with JobQueue(cluster.config.path) as queue:

@@ -56,7 +56,7 @@ def test_interquartile_mean_ignores_fastest_and_slowest_quarter():
     assert interquartile_means([[9.0, 9.0], [1.0, 3.0], [2.0, 4.0], [0.0, 0.0]]) == [1.5, 3.5]
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_steps_on_real_cluster_add_up_to_total(capsys):
     assert main(["latency-breakdown", "--submissions", "40"]) == 0
     *hops, total = capsys.readouterr().out.splitlines()

@@ -85,7 +85,7 @@ def test_format_size_uses_kib_only_for_exact_multiples():
 
 
 @pytest.mark.parametrize("scenario", ["messages", "payload"])
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_plot_fits_readme_width(tmp_path, scenario):
     pytest.importorskip("matplotlib")
     path = tmp_path / "out.png"
@@ -95,7 +95,7 @@ def test_plot_fits_readme_width(tmp_path, scenario):
     assert height < width / 2
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_run_without_commits_can_be_plotted_and_written(tmp_path):
     pytest.importorskip("matplotlib")
     empty = RunMetrics(0, 0, {"no_quorum": 3}, 0.0, percentiles([]), percentiles([]), {}, {}, 0)

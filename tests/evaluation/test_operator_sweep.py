@@ -45,7 +45,7 @@ def test_one_combination_is_replayed_by_its_seed(capsys: pytest.CaptureFixture[s
     assert f"{select_operator_case(5)}\n" in capsys.readouterr().out
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_short_sweep_keeps_all_three_properties(capsys: pytest.CaptureFixture[str]) -> None:
     """The first 36 seeds cover each layout, scope and moment. Of the later ones, only those that change pages run."""
     assert main(["disk-faults", "--operator", "--faults", "36"]) == 0, capsys.readouterr().out
@@ -81,7 +81,7 @@ def test_real_cluster_resumes_after_a_vacuum_of_all_queues() -> None:
     assert result.outcome is OperatorOutcome.RESTORED, result
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_embedded_queue_in_a_killed_process_reports_its_lost_side_files() -> None:
     case = OperatorCase(Layout.EMBEDDED, True, Moment.AFTER_KILL, Action.LOSS, SIDE_FILES)
     result = run_operator_trial(case, is_real=True)

@@ -20,7 +20,7 @@ def test_real_timeout_ranges_are_subset_of_simulated_ones() -> None:
     }
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_no_election_starts_before_timeout_expires(monkeypatch: pytest.MonkeyPatch) -> None:
     """If the followers noticed the killed leader's exit, the election would take only a tenth of a second."""
     monkeypatch.setattr(simulated_elections, "SERVER_COUNT", 3)

@@ -77,7 +77,7 @@ def test_cdf_ends_at_fraction_of_finished_trials() -> None:
     assert simulated_elections.compute_cdf([0.5]) == ([0, 500], [0, 100])
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_plot_is_written_even_if_stdout_is_closed(tmp_path: Path) -> None:
     pytest.importorskip("matplotlib")
     plot = tmp_path / "elections.png"

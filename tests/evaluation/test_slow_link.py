@@ -11,7 +11,7 @@ def test_report_shows_added_latency_in_round_trips():
     assert report.endswith("50.0 ms  (1.25 round trips)")
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_benchmark_runs_on_real_clusters(monkeypatch, capsys):
     monkeypatch.setattr(slow_link, "NODE_COUNT", 2)
     monkeypatch.setattr(slow_link, "WARM_UP_S", 0.0)

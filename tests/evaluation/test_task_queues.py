@@ -139,7 +139,7 @@ def test_unwritable_csv_is_reported_before_measuring(monkeypatch, tmp_path, caps
     assert "out.csv" in capsys.readouterr().err
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_everyday_workloads_run_on_the_installed_systems(monkeypatch, capsys):
     monkeypatch.setattr(everyday, "SYSTEMS", [UninstalledQueue, GlassraftWithOneAttempt])
     assert main(["everyday", "--quick"]) == 0

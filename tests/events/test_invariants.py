@@ -30,6 +30,7 @@ def violated_invariants(directory: Path) -> list[str]:
 
 
 @pytest.mark.thorough
+@pytest.mark.sampled(6, others="lengthy")
 @pytest.mark.parametrize("seed", range(500000000, 500000012))
 def test_invariants_hold_in_simulations_with_faults(seed: int, tmp_path: Path) -> None:
     assert simulate(seed, record=tmp_path).failure is None

@@ -65,6 +65,7 @@ def recorded_run(tmp_path_factory):
     return killed, states, events, merged
 
 
+@pytest.mark.lengthy
 def test_all_events_match_schema(recorded_run):
     _killed, _states, events, _merged = recorded_run
     found = {problem for node_events in events.values() for event in node_events for problem in validate_event(event)}

@@ -57,7 +57,7 @@ def test_lookups_by_string_key_are_found():
     ]
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_no_consumer_reads_an_event_by_string_key():
     package = ROOT / "glassraft"
     exempt = {package / "events" / f"{name}.py" for name in STORAGE_AND_DECODER.split()}
@@ -66,7 +66,7 @@ def test_no_consumer_reads_an_event_by_string_key():
     assert found == PERMITTED_LOOKUPS
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_type_checker_rejects_a_string_key_and_a_field_of_another_type(tmp_path):
     pytest.importorskip("mypy")
     program = """from glassraft.events import records

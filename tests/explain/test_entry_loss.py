@@ -231,6 +231,7 @@ def test_learners_and_removed_nodes_do_not_count_as_voters(make_cluster_from: Ma
     assert assess_entry_loss(state, 3, 1).verdict == "safe"  # on two of the three remaining members
 
 
+@pytest.mark.sampled(5, others="lengthy")
 @pytest.mark.parametrize(
     ("seeds", "cap"),
     [pytest.param(range(first, first + 10), 300, marks=pytest.mark.thorough) for first in range(1, 101, 10)]

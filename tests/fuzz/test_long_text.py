@@ -22,6 +22,7 @@ LENGTH = 1_000_000
 
 
 @pytest.mark.thorough
+@pytest.mark.sampled(2, others="lengthy")
 @pytest.mark.parametrize(
     ("parse", "start", "repeated"),
     [

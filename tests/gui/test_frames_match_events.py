@@ -28,7 +28,7 @@ from tests.gui import drawn_state
 from tests.gui.drawn_messages import MessageChecker
 from tests.gui.drawn_state import fold_events, shapes_by_key
 from tests.gui.simulated_viewing import FAULTY_NETWORK_RECORDING, JOB_RECORDING, watch_submission
-from tests.support.sampling import mostly_thorough
+from tests.support.sampling import mostly_lengthy
 
 ROOT = Path(__file__).parents[2]
 LESSONS = {each.number: each.parts for chapter in read_course(ROOT / "lessons") for each in chapter.lessons}
@@ -84,7 +84,7 @@ def press(window, key: str) -> None:
     check_next_frame(window)
 
 
-@pytest.mark.parametrize("number", mostly_thorough(LESSONS, 16))
+@pytest.mark.parametrize("number", mostly_lengthy(LESSONS, 16))
 def test_lesson(number, surface):
     window = open_lesson(LESSONS[number], surface)
     while not window.guide.is_finished:
@@ -95,7 +95,7 @@ def test_lesson(number, surface):
             press(window, " ")
 
 
-@pytest.mark.parametrize("name", mostly_thorough(RULES, "vote-forgotten-at-a-crash"))
+@pytest.mark.parametrize("name", mostly_lengthy(RULES, "vote-forgotten-at-a-crash"))
 def test_broken_rule(name, surface):
     with closing(BrokenRuleComparison(RULES[name].part)) as comparison:
         page = BrokenRuleComparisonPage(RULES[name], comparison, navigator=None)
@@ -144,7 +144,7 @@ def write_random_script(random: Random) -> list[str]:
 
 
 @pytest.mark.sampled(3)
-@pytest.mark.parametrize("seed", mostly_thorough(range(40), 0, 1, 2))
+@pytest.mark.parametrize("seed", mostly_lengthy(range(40), 0, 1, 2))
 def test_random_run_with_skip_back_and_rewind(seed, surface):
     random = Random(seed)
     window = open_lesson([parse_lesson_part(write_random_script(random))], surface)
@@ -181,7 +181,7 @@ def test_played_scenario(file, surface, tmp_path):
         check_next_frame(window, events)
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 @pytest.mark.parametrize("recording", [JOB_RECORDING, FAULTY_NETWORK_RECORDING], ids=lambda p: p.name)
 def test_real_nodes_played_as_the_live_window_plays_them(recording):
     viewing = watch_submission(0.5, recording)

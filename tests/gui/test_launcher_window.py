@@ -15,7 +15,7 @@ from tests.gui.recorded_runs import load_run
 from tests.support.live_cluster import eventually
 from tests.support.recording_surface import RecordingSurface
 
-pytestmark = pytest.mark.thorough
+pytestmark = pytest.mark.lengthy
 
 
 @pytest.fixture

@@ -14,7 +14,7 @@ from glassraft.gui.windows.lesson import SimulatedLessonWindow
 from glassraft.learning.course import read_lesson_parts
 from glassraft.learning.lesson import LessonPart
 from glassraft.learning.playground_runner import PlaygroundLessonRunner
-from tests.support.sampling import mostly_thorough
+from tests.support.sampling import mostly_lengthy
 from tests.support.scripts import ROOT
 
 FILES = {
@@ -73,7 +73,7 @@ def read_texts(context: RenderContext, prefix: str = "row 1 ") -> list[str]:
     return [shape.text for shape in shapes if isinstance(shape, Text) and shape.key.startswith(prefix)]
 
 
-@pytest.mark.parametrize("name", mostly_thorough(SIMULATED, "19_the_poisoned_job"))
+@pytest.mark.parametrize("name", mostly_lengthy(SIMULATED, "19_the_poisoned_job"))
 def test_cells_keep_their_size_and_format_within_a_part_in_both_views(open_lesson, name: str) -> None:
     formats_by_part_and_view = defaultdict(set)
     with open_lesson(read_lesson_parts(FILES[name])) as window:

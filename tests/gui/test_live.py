@@ -38,7 +38,7 @@ def poll_until(model: ClusterModel, source: LiveClusterEventSource, condition: C
         time.sleep(0.01)
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_model_tracks_real_cluster_through_kill_and_pause(
     make_cluster: MakeCluster, sources: list[LiveClusterEventSource]
 ) -> None:
@@ -72,7 +72,7 @@ def test_model_tracks_real_cluster_through_kill_and_pause(
     assert model.node(first.id).pid == state["pid"]
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_unconfigured_member_is_discovered_and_its_removal_is_shown(
     make_cluster: MakeCluster, sources: list[LiveClusterEventSource]
 ) -> None:
@@ -89,7 +89,7 @@ def test_unconfigured_member_is_discovered_and_its_removal_is_shown(
     poll_until(model, source, lambda: model.node_availability(3) == "outside")
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_jobs_from_before_a_restart_and_new_jobs_have_their_results(
     make_cluster: MakeCluster, sources: list[LiveClusterEventSource]
 ) -> None:

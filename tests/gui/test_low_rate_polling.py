@@ -67,6 +67,7 @@ def node_snapshot(model: ClusterModel, id: int) -> object:
 # Fast scanning
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("seed", [0, 1, 3, 315])  # 315: a proposal in the last round of an iteration
 def test_fast_scan_yields_same_state_as_full_parsing(
     seed: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
@@ -286,6 +287,7 @@ def submitting_continuously(queue: JobQueue) -> Iterator[None]:
         thread.join()
 
 
+@pytest.mark.lengthy
 def test_low_rate_on_real_cluster_ends_on_user_input_or_leader_kill(
     make_cluster: MakeCluster, open_window: OpenWindow, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -24,6 +24,7 @@ def small_window(open_window: OpenWindow) -> WindowDriver:
     return driver
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("node", MEMBERS)
 @on_tk
 def test_menu_opens_next_to_node_and_stray_click_selects_nothing(
@@ -78,6 +79,7 @@ def test_m_key_opens_course_window(small_window: WindowDriver) -> None:
     assert (opened.request, opened.theme) == (WindowRequest("course"), small_window.window.theme)
 
 
+@pytest.mark.lengthy
 @on_tk
 def test_hovering_truncated_text_shows_tooltip(small_window: WindowDriver) -> None:
     window = small_window.window

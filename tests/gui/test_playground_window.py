@@ -203,7 +203,7 @@ def test_entry_card_shows_holders_and_electors(driver: PlaygroundDriver) -> None
     )
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 @on_tk
 def test_loss_scenario_is_added_as_branch_and_can_be_stepped_through(driver: PlaygroundDriver) -> None:
     driver.elect(1, 2, 3)

@@ -10,7 +10,7 @@ from glassraft.simulation.single_run import simulate
 from tests.gui.recorded_runs import load_run
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 @pytest.mark.parametrize("seed", [1, 2, 3, 99])
 def test_recorded_seed_shows_no_kill_that_its_transcript_lacks(tmp_path, seed):
     """In seed 99, the simulator also restarts a node whose damage is harmless."""

@@ -62,6 +62,7 @@ def test_pack_prints_quoted_commands_to_open_archive(tmp_path: Path, capsys: pyt
     assert quote_command("--logs", file) in output
 
 
+@pytest.mark.lengthy
 def test_archive_runs_standalone_in_empty_directory(packed_run: Path, tmp_path: Path) -> None:
     elsewhere = tmp_path / "elsewhere"
     elsewhere.mkdir()
@@ -72,6 +73,7 @@ def test_archive_runs_standalone_in_empty_directory(packed_run: Path, tmp_path: 
     assert "leader · commit 10" in (elsewhere / "then.svg").read_text("utf-8")
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("asked", [["--learn"], ["--play", "3"], ["--play"]])
 def test_archive_reports_that_it_has_no_lessons(packed_run: Path, asked: list[str]) -> None:
     command = [sys.executable, "-I", str(packed_run), *asked]
@@ -103,6 +105,7 @@ def write_empty_file(file: Path) -> None:
     file.write_bytes(b"")
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize(
     "change", [truncate_file, corrupt_file, write_unrelated_zip, write_plain_text, write_empty_file]
 )

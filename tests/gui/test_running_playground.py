@@ -154,7 +154,7 @@ def test_link_and_script_reproduce_a_session_that_has_run(driver: PlaygroundDriv
             )
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_seven_nodes_fit_a_link_for_ten_minutes_and_then_the_reason_is_given(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("glassraft.site.app.script_limits.MAX_REPLAY_S", 200.0)  # The host may be busy.
     with closing(Playground.with_node_count(7)) as playground:
@@ -209,7 +209,7 @@ def test_hint_offers_to_heal_the_links_of_a_paused_node_because_a_playground_can
     driver.wait_until(lambda: f"Click n{follower} to resume it." in panel_texts(driver, "tabs"))
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_job_is_counted_up_to_a_majority_and_finishes_although_its_leader_is_killed(driver: PlaygroundDriver) -> None:
     show_simple_view(driver)
     leader = wait_for_leader(driver)

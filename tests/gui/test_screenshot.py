@@ -99,7 +99,7 @@ def test_malformed_event_is_reported_and_skipped(tmp_path, monkeypatch, capsys, 
     assert "leader · commit 17" in svg_texts(tmp_path / "run.svg")
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 @pytest.mark.usefixtures("png_fonts")
 def test_png_has_requested_size_and_theme(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     write_logs(tmp_path)

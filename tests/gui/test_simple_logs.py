@@ -86,7 +86,7 @@ def test_discussed_entry_stays_in_view_next_to_the_newest_unless_the_user_scroll
     assert panel.draw().read_row(1)[:2] == ["no-op", "submit job 2"]
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_every_entry_that_the_text_names_is_in_view_in_the_narrowest_window():
     viewing = watch_submission(1, SLOW_RECORDING)
     viewing.view.shows_details = False

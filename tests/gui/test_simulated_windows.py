@@ -80,7 +80,7 @@ def test_panels_that_a_layout_leaves_out_are_removed(windows, surface):
         assert list(surface.panels) == ["cluster"]
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_simulated_windows_import_neither_tk_nor_the_code_of_real_clusters():
     program = "import sys, glassraft.gui.scenario_files, glassraft.gui.windows.course; print(*sys.modules)"
     imported = subprocess.run([sys.executable, "-c", program], cwd=ROOT, capture_output=True, text=True, check=True)
@@ -107,7 +107,7 @@ def test_resumed_lesson_scores_only_the_remaining_questions(windows, surface):
         assert 0 < remaining < window.guide.question_count
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_skipped_questions_of_the_quiz_earn_no_points(windows, surface, tmp_path):
     with closing(windows.create(WindowRequest("quiz"), surface, step=999)) as window:
         finish_with_correct_answers(window)

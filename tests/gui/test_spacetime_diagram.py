@@ -122,7 +122,7 @@ def test_hovering_message_shows_its_details(script: EventScript) -> None:
     assert caption.endswith("AppendEntries with 1 entry in term 1, took 0.5 ms")
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_click_highlights_message_and_escape_clears_it(open_window: OpenWindow) -> None:
     driver = open_window(FakeClusterSource(), MEMBERS)
     window = driver.window

@@ -30,6 +30,7 @@ FONTCONFIG_TEMPLATE = """<fontconfig>
 """
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize(
     ("variable", "template"),
     [("XENVIRONMENT", "Xft.dpi: {dpi}\n"), ("FONTCONFIG_FILE", FONTCONFIG_TEMPLATE)],

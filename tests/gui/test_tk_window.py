@@ -55,6 +55,7 @@ def test_node_menu_kills_node_on_background_thread(
     driver.wait_until(lambda: "n2 was killed" in panel_texts(driver, "cluster"))
 
 
+@pytest.mark.lengthy
 @on_tk
 @pytest.mark.parametrize(("system", "button"), [("aqua", "right"), ("x11", "left")])
 def test_control_click_is_a_right_click_only_on_macos(
@@ -79,6 +80,7 @@ def test_node_menu_lists_only_possible_actions(live_window: tuple[WindowDriver, 
     driver.press("Escape")
 
 
+@pytest.mark.lengthy
 @on_tk
 def test_keyboard_shortcuts_trigger_their_actions(
     live_window: tuple[WindowDriver, FakeClusterSource], fake_controls: FakeControls
@@ -121,6 +123,7 @@ def test_right_click_cuts_link_and_c_key_isolates_node(
     driver.wait_until(lambda: "cannot isolate n3: not here" in panel_texts(driver, "cluster"))
 
 
+@pytest.mark.lengthy
 @on_tk
 def test_lasso_partitions_network_and_button_heals_it(
     live_window: tuple[WindowDriver, FakeClusterSource], fake_controls: FakeControls
@@ -143,6 +146,7 @@ def test_lasso_partitions_network_and_button_heals_it(
     assert fake_controls.links == [(1, 4), (1, 5)]
 
 
+@pytest.mark.lengthy
 @on_tk
 def test_playback_is_controlled_by_mouse_and_keyboard(
     live_window: tuple[WindowDriver, FakeClusterSource], fake_controls: FakeControls
@@ -181,6 +185,7 @@ def timeline_targets(driver: WindowDriver) -> set[tuple[str | int, ...]]:
     return {area.target for area in driver.window.panels.clickable_areas.get("time", ())}
 
 
+@pytest.mark.lengthy
 @needs_import
 @on_tk
 def test_screen_shows_theme_colours_with_antialiasing(live_window: tuple[WindowDriver, FakeClusterSource]) -> None:
@@ -206,6 +211,7 @@ def test_screen_shows_theme_colours_with_antialiasing(live_window: tuple[WindowD
         assert colours.get(bytes.fromhex(colour[1:]), 0) >= minimum, colour
 
 
+@pytest.mark.lengthy
 @needs_import
 @on_tk
 def test_dark_theme_leaves_no_light_theme_pixels(live_window: tuple[WindowDriver, FakeClusterSource]) -> None:
@@ -220,6 +226,7 @@ def test_dark_theme_leaves_no_light_theme_pixels(live_window: tuple[WindowDriver
     assert colours.get(bytes.fromhex(edge[1:]), 0) < 20
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("count", [1, 5, 7])
 @pytest.mark.parametrize("size", [layout.MIN_WINDOW_SIZE, layout.DEFAULT_WINDOW_SIZE])
 @on_tk
@@ -289,6 +296,7 @@ def test_simple_view_fits_half_a_screen_and_the_details_widen_the_window(
     driver.wait_until(lambda: window.surface.size == (1024, 700))
 
 
+@pytest.mark.lengthy
 @on_tk
 def test_canvas_items_are_reused_between_frames(live_window: tuple[WindowDriver, FakeClusterSource]) -> None:
     driver, _ = live_window

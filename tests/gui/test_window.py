@@ -69,7 +69,7 @@ def test_read_only_window_has_no_submit_button(open_window: OpenWindow, fake_con
     assert ("key", "s") not in {area.target for area in driver.window.panels.clickable_areas["header"]}
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_link_menu_injects_one_way_cut_delay_and_loss(
     live_window: tuple[WindowDriver, FakeClusterSource], fake_controls: FakeControls
 ) -> None:
@@ -246,7 +246,7 @@ def test_invalid_event_line_is_reported_in_window_and_on_stderr(
     assert "not read: node-1.jsonl: lines that are not events of n1: 1" in capsys.readouterr().err
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_clicking_job_explains_why_it_waits(
     live_window: tuple[WindowDriver, FakeClusterSource], fake_controls: FakeControls
 ) -> None:

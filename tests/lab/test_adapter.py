@@ -69,6 +69,7 @@ def run_script():
 
 
 @pytest.mark.thorough
+@pytest.mark.sampled(3, others="lengthy")
 @pytest.mark.parametrize(("seed", "name"), list(enumerate(CORRECT_VARIANTS)))
 def test_correct_solution_passes_the_simulator(seed, name):
     assert find_failure(load_variant(*CORRECT_VARIANTS[name]), seed) is None
@@ -81,6 +82,7 @@ def test_reference_passes_with_any_cluster_size(nodes):
 
 
 @pytest.mark.thorough
+@pytest.mark.sampled(2, others="lengthy")
 @pytest.mark.parametrize(
     ("old", "new", "expected"),
     [

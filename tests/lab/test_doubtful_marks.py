@@ -374,7 +374,7 @@ def test_every_format_has_the_reason_for_an_empty_mark(grade_class, capsys):
         assert "cannot read lab.rar" in text
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_marks_in_doubt_are_empty_unless_they_are_forced(grade_class):
     files = {
         "agree/raft.py": REFERENCE,
@@ -410,7 +410,7 @@ def test_file_cannot_empty_that_of_another_student(grade_class, tmp_path):
     assert victim.read_bytes() == b""
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_later_stage_earns_the_same_with_and_without_the_earlier_one(grade_class):
     files = {"a.py": REFERENCE.replace("self.reset_election_timer()  # Only", "# Only")}
     together = grade_class(files, "--seeds 1 --stage elections --stage replication")["a"]
@@ -421,6 +421,6 @@ def test_later_stage_earns_the_same_with_and_without_the_earlier_one(grade_class
     assert {check.partition("/")[0] for check in alone["failed_checks"].split()} == {"replication"}
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_budget_alone_gives_a_correct_file_the_full_mark(grade_class):
     assert grade_class({"a.py": REFERENCE}, "--stage budget")["a"]["mark"] == "20.0"

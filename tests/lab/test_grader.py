@@ -67,7 +67,7 @@ MISTAKES = [
 ]
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 @pytest.mark.parametrize(("seed", "style"), list(enumerate(STYLES)), ids=list(STYLES))
 def test_solution_passes_exactly_the_stages_that_it_completes(seed, style):
     source, last_stage = STYLES[style]
@@ -79,6 +79,7 @@ def test_solution_passes_exactly_the_stages_that_it_completes(seed, style):
 
 
 @pytest.mark.thorough
+@pytest.mark.sampled(10, others="lengthy")
 @pytest.mark.parametrize(
     ("check_id", "rule", "edit"),
     [

@@ -78,6 +78,7 @@ def test_exception_is_shown_with_the_input_that_caused_it() -> None:
 
 
 @pytest.mark.thorough
+@pytest.mark.sampled(6, others="lengthy")
 @pytest.mark.parametrize("handler", [name for name in vars(load_variant().raft_class) if name.startswith("on_")])
 def test_every_failure_fits_a_screen_if_a_handler_is_not_written(handler: str) -> None:
     submission = load_source(f"{BASE}    {handler} = Node.{handler}\n")

@@ -11,7 +11,7 @@ from tests.lab.grading import report_for
 
 SOLUTIONS = sorted(Path(__file__).with_name("solutions").glob("*.py"))
 
-pytestmark = [pytest.mark.thorough, pytest.mark.parametrize("path", SOLUTIONS, ids=lambda path: path.stem)]
+pytestmark = [pytest.mark.lengthy, pytest.mark.parametrize("path", SOLUTIONS, ids=lambda path: path.stem)]
 
 
 def test_solution_passes_every_stage(path):

@@ -240,13 +240,13 @@ def mark_variant(*names):
     return mark_submission(load_variant(*(EDITS[name] for name in names)))
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 @pytest.mark.parametrize(("name", "mark"), [("without a log", 20), ("without persistence", 40), ("without safety", 80)])
 def test_unfinished_solution_gets_the_mark_that_the_manual_states(name, mark):
     assert mark_submission(load_source(STYLES[name][0])) == mark
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 @pytest.mark.parametrize(
     ("name", "mark"),
     [
@@ -264,13 +264,13 @@ def test_mistake_gets_the_mark_that_the_manual_states(name, mark):
     assert round(mark_variant(name)) == mark
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 @pytest.mark.parametrize("name", ["votes twice", "takes half for a majority", "counts refusals", "misses a persist"])
 def test_solution_that_can_elect_two_leaders_scores_clearly_below_a_safe_one(name):
     assert mark_variant("never persists") < mark_variant(name) < mark_variant("misses a timer reset") - 5
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_candidate_that_fails_to_win_is_not_charged_for_two_leaders():
     assert mark_variant("never wins alone") > 80
 
@@ -308,7 +308,7 @@ def test_feedback_is_plain_text_and_names_only_public_seeds(seed, is_shown):
     assert "\x1b" not in document["output"]
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_gradebook_and_gradescope_have_the_same_marks(grade_class):
     buggy = REFERENCE.replace(" and self.log[index].term == self.current_term", "")
     rows = grade_class({"good.py": REFERENCE, "buggy.py": buggy, "skeleton.py": SKELETON, "=empty.py": ""})
@@ -325,7 +325,7 @@ def test_gradebook_and_gradescope_have_the_same_marks(grade_class):
         assert "class/" not in str(document)
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 @pytest.mark.parametrize(("options", "maximum"), [("", "100.0"), ("--weight snapshots=10", "110.0")])
 def test_snapshot_stage_counts_for_everyone_or_for_nobody(grade_class, options, maximum):
     rows = grade_class({"five.py": REFERENCE, "six.py": SNAPSHOT_REFERENCE_PATH.read_bytes()}, options)

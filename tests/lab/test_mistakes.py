@@ -11,7 +11,7 @@ from tests.lab import mistakes
 from tests.lab.mistakes import Mistake
 from tests.lab.public_bugs import PUBLIC_BUGS
 from tests.lab.snapshot_mistakes import SNAPSHOT_MISTAKES
-from tests.support.sampling import mostly_thorough
+from tests.support.sampling import mostly_lengthy
 
 MISTAKES = [*mistakes.MISTAKES, *PUBLIC_BUGS, *SNAPSHOT_MISTAKES]
 DIRECT_TEST_IDS = [check.id for check in CHECKS]
@@ -28,7 +28,7 @@ def start_untraced_node(*args, **options) -> ObservedNode:
 
 
 @pytest.mark.sampled(4)
-@each_mistake(mostly_thorough(DIRECT_MISTAKES, *DIRECT_MISTAKES[::15]))
+@each_mistake(mostly_lengthy(DIRECT_MISTAKES, *DIRECT_MISTAKES[::15]))
 def test_first_failing_direct_test_names_the_broken_rule(mistake: Mistake) -> None:
     submission = mistake.load()
     for earlier in CHECKS[: DIRECT_TEST_IDS.index(mistake.check)]:
@@ -41,6 +41,7 @@ def test_first_failing_direct_test_names_the_broken_rule(mistake: Mistake) -> No
 
 
 @pytest.mark.thorough
+@pytest.mark.sampled(7, others="lengthy")
 @each_mistake([mistake for mistake in MISTAKES if mistake.check not in DIRECT_TEST_IDS])
 def test_scenario_names_the_broken_rule(mistake: Mistake) -> None:
     failure, _ = run_check(mistake.load(), find_check(mistake.check))

@@ -32,6 +32,7 @@ def handler(statement):
 
 
 @pytest.mark.thorough
+@pytest.mark.sampled(2, others="lengthy")
 @pytest.mark.parametrize(
     ("source", "line", "text"),
     [
@@ -58,7 +59,7 @@ def test_broken_file_gets_a_message_and_its_line(write, source, line, text):
     assert failure.line == line
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 @pytest.mark.parametrize(
     ("source", "line"), [(handler("sum(range(1 << 60))"), 4), ("x = 1\n__import__('time').sleep(1000)\n", 2)]
 )
@@ -68,14 +69,14 @@ def test_watchdog_stops_code_that_step_counting_cannot(write, source, line):
     assert (failure.line, failure.replay_command) == (line, "")
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_run_may_take_longer_than_the_watchdog_if_its_handlers_return(write):
     heartbeat = "    def on_heartbeat_timeout(self) -> None:\n"
     slow = REFERENCE.replace(heartbeat, f"{heartbeat}        __import__('time').sleep(0.12)\n")  # About 30 calls.
     assert grade_file(write(slow), checks=[CHECK], watchdog_s=3).failures == []
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 @pytest.mark.parametrize(
     "accident", ["os._exit(9)", pytest.param("__import__('time').sleep(1000)", marks=pytest.mark.thorough)]
 )
@@ -92,7 +93,7 @@ def test_time_limit_leaves_the_file_unfinished_instead_of_failed(write):
     assert "--check" not in report.failures[0].rerun_command
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_report_is_the_same_for_any_number_of_processes_and_hash_seed(write, monkeypatch):
     path = write(FIGURE_8.replace("self.peers:", "sorted(self.peers, key=lambda peer: hash(str(peer))):"))
     reports = []

@@ -95,6 +95,7 @@ def events(request, tmp_path):
     ]
 
 
+@pytest.mark.lengthy
 def test_no_step_of_a_run_gives_a_reason(events):
     playback, narrator = load(events), LogNarrator(LogFilter())
     sentences = [each for each in playback.present.sentences if not each.violated_invariant]
@@ -114,6 +115,7 @@ def test_no_step_of_a_run_gives_a_reason(events):
     assert [text for text in texts if REASONS.search(text)] == []
 
 
+@pytest.mark.lengthy
 def test_every_tab_is_drawn_without_links_to_glassrafts_source(events):
     assert [error for event in events for error in validate_event(event)] == []
     playback = load(events)
@@ -126,6 +128,7 @@ def test_every_why_question_has_an_answer_for_student_code():
     assert all(hasattr(getattr(explain, name), "__wrapped__") for name in explain.__all__ if name.startswith("why_"))
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("size", [layout.MIN_WINDOW_SIZE, layout.DEFAULT_WINDOW_SIZE])
 def test_verdict_stays_in_view_while_stepping_back(tmp_path, size):
     playback = load(record_events(tmp_path, "safety/figure-8", COMMITS_OLD_TERMS))

@@ -96,6 +96,7 @@ def events_of(playground, name):
 
 
 @pytest.mark.thorough
+@pytest.mark.sampled(4, others="lengthy")
 @pytest.mark.parametrize(("seed", "name"), list(enumerate(CORRECT_VARIANTS)))
 def test_correct_solution_installs_snapshots_in_the_simulator(seed, name):
     result = run_seed(load(*CORRECT_VARIANTS[name]), seed)
@@ -104,6 +105,7 @@ def test_correct_solution_installs_snapshots_in_the_simulator(seed, name):
 
 
 @pytest.mark.thorough
+@pytest.mark.sampled(3, others="lengthy")
 @pytest.mark.parametrize("name", CORRECT_VARIANTS)
 @pytest.mark.parametrize("setup", [N3_IS_BEHIND, N3_HAS_PREFIX], ids=["behind", "prefix"])
 def test_follower_receives_a_snapshot_and_restarts(play, setup, name):
@@ -126,7 +128,7 @@ def test_entries_after_an_installed_snapshot_stay_on_disk(play):
     assert (node.first_log_index, node.last_index) == (2, 4)
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_long_transfer_neither_restarts_nor_causes_an_election(play):
     playground = play(load(), f"{N3_IS_BEHIND}; play 15", "leader=n1 chunk=4000 kept=2")
     offsets = [event["offset"] for event in events_of(playground, "send") if event["kind"] == "InstallSnapshot"]

@@ -133,7 +133,7 @@ def test_obsolete_entries_on_disk_are_also_found_after_append_entries():
         check_follower(source, AppendEntries(2, 3, 1, 1, [Entry(2, "x")], 1))
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 @pytest.mark.parametrize(
     ("check", "rule"),
     [
@@ -154,7 +154,7 @@ def test_seeds_alone_find_and_shrink_a_mistake(check, rule):
     assert len(failure.trace) <= 25
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_seeds_deliver_a_snapshot_again_after_later_entries_were_applied():
     source = SNAPSHOT_REFERENCE.replace(IS_NEW, "request.snapshot.last_included_index >= self.snapshot_index")
     report = report_for(load_source(source), checks=[f"snapshots/seed-{seed}" for seed in range(200)])

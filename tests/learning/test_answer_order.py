@@ -36,7 +36,7 @@ def displayed_position(result):
     return result.step.displayed_choices.index(result.correct_choice)
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_always_choosing_one_letter_scores_about_as_well_as_chance(questions):
     results = [result for each in questions.values() for result in each]
     for position in range(3):

@@ -48,6 +48,7 @@ def run_lesson(file: Path, guess: int) -> Sequence[tuple[LessonStep, int]]:
 
 
 @pytest.mark.thorough
+@pytest.mark.sampled(8, others="lengthy")
 @pytest.mark.parametrize("guess", [0, -1])
 @pytest.mark.parametrize("file", FILES, ids=lambda file: file.stem)
 def test_every_lesson_runs_to_end_for_first_and_last_choice(file: Path, guess: int) -> None:

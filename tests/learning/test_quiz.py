@@ -43,6 +43,7 @@ def take_quiz(runner, guess):
 
 
 @pytest.mark.thorough
+@pytest.mark.sampled(5, others="lengthy")
 @pytest.mark.parametrize("guess", [0, -1])
 @pytest.mark.parametrize("question", QUESTIONS)
 def test_every_question_has_correct_choice_and_is_scored(question, guess):

@@ -81,7 +81,7 @@ def test_even_load_above_two_jobs_per_second_leaves_two_days_in_the_files(tmp_pa
     assert log.measure_bytes_per_s(130, 200) < MAX_BYTES_PER_S
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 @pytest.mark.parametrize("load", STEPS_BY_LOAD)
 @pytest.mark.parametrize(("per_s", "end"), [(2.2, 12_000), (2.5, 9_000), (5, 3_000)])
 def test_random_arrivals_above_two_per_second_leave_two_days_in_the_files(tmp_path, per_s, end, load):
@@ -90,7 +90,7 @@ def test_random_arrivals_above_two_per_second_leave_two_days_in_the_files(tmp_pa
     assert log.measure_bytes_per_s(end - 2000, end) < MAX_BYTES_PER_S
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 @pytest.mark.parametrize("period_s", [20, 60, 300])
 def test_regular_bursts_above_two_per_second_leave_two_days_in_the_files(tmp_path, period_s):
     log = MeasuredLog(tmp_path)
@@ -108,7 +108,7 @@ def test_two_jobs_per_second_are_all_named_soon_after_a_large_burst(tmp_path, lo
     assert log.count_named("succeeded", start=11) == 2 * (end - 11)
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_regular_bursts_hide_no_other_jobs_if_the_average_is_low(tmp_path):
     log = MeasuredLog(tmp_path)
     for start in range(0, 7200, 300):

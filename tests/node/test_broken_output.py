@@ -21,7 +21,7 @@ from tests.support.broken_outputs import FAILING_OUTPUTS, fill_pipe, open_broken
 from tests.support.live_cluster import eventually
 from tests.support.scripts import ROOT, run_script
 
-pytestmark = [pytest.mark.thorough, pytest.mark.skipif(sys.platform == "win32", reason="needs POSIX descriptors")]
+pytestmark = [pytest.mark.lengthy, pytest.mark.skipif(sys.platform == "win32", reason="needs POSIX descriptors")]
 
 TIMEOUT_S = 90
 

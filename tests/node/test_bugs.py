@@ -54,14 +54,14 @@ def assert_reported_as_bug(config, node, place):
     assert not (config.folders.data / "damaged").exists()
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 @pytest.mark.parametrize("code", ["{}['key']", "self._store.read('SELECT * FROM kv')"])
 def test_mistake_in_the_state_machine_is_reported_with_its_line(config, run_node, insert_line, code):
     place = insert_line("glassraft/jobqueue/machine/state_machine.py", "store.begin_log_entry(", code)
     assert_reported_as_bug(config, run_node(config, "--new-once"), place)
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_mistake_in_a_read_is_logged_and_the_node_continues(config, run_node, insert_line):
     code = "self._connection.execute('SELECT * FROM kv')"
     place = insert_line("glassraft/jobqueue/queries/reader.py", "queue = queue_reader.get_queue(", code)
@@ -83,7 +83,7 @@ def test_mistake_in_a_background_thread_is_logged(config, run_node, insert_line)
     eventually(lambda: place in read_log(config))
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 @pytest.mark.parametrize("before", ["self.watchdog = ", "self.scrubber.start()"])
 def test_first_start_can_be_repeated_after_a_typo(config, run_node, insert_line, before):
     place = insert_line("node.py", before, "typo")
@@ -92,7 +92,7 @@ def test_first_start_can_be_repeated_after_a_typo(config, run_node, insert_line,
     run_node(config, "--new-once").wait_until_leader()
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_typo_at_a_later_start_keeps_the_jobs(config, run_node, insert_line):
     node = run_node(config, "--new-once").wait_until_leader()
     job = node.submit()
@@ -104,7 +104,7 @@ def test_typo_at_a_later_start_keeps_the_jobs(config, run_node, insert_line):
     assert eventually(lambda: node.call("Get", job))
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_launcher_does_not_wait_for_a_new_node_that_has_crashed(ports, tmp_path, insert_line):
     config = write_config(tmp_path, ports.take(2))
     place = insert_line("node.py", "files = start.open_files(", "assert options.id == 1")

@@ -53,6 +53,7 @@ def terminal() -> Iterator[Terminal]:
     os.close(terminal.device)
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("has_shell", [False, True])
 def test_closing_terminal_stops_node_cleanly(
     config: Config, run_node: RunNode, terminal: Terminal, has_shell: bool
@@ -66,6 +67,7 @@ def test_closing_terminal_stops_node_cleanly(
     assert node.events()[-1]["reason"] == "stopped by SIGHUP"
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("uses_nohup", [False, True])
 def test_node_ignores_sighup_as_service_or_under_nohup(
     config: Config, run_node: RunNode, terminal: Terminal, uses_nohup: bool
@@ -81,6 +83,7 @@ def test_node_ignores_sighup_as_service_or_under_nohup(
     assert node.events()[-1]["reason"] == "stopped by SIGTERM"
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("has_terminal", [False, True])
 def test_sighup_stops_worker_only_in_terminal(
     shared_node: NodeProcess, own_queue: str, terminal: Terminal, has_terminal: bool
@@ -132,6 +135,7 @@ if __name__ == "__main__":
 """
 
 
+@pytest.mark.lengthy
 @pytest.mark.skipif(sys.platform != "linux", reason="looks for processes in /proc")
 @pytest.mark.parametrize(
     ("options", "task"),
@@ -169,6 +173,7 @@ def test_sighup_to_every_process_of_a_service_ends_none(
             worker.terminate()
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("has_terminal", [False, True])
 def test_sighup_stops_launcher_only_in_terminal(config: Config, terminal: Terminal, has_terminal: bool) -> None:
     command = [sys.executable, ROOT / "cluster.py", "--headless", "--no-worker", "--config", config.path]

@@ -78,6 +78,7 @@ def test_files_record_node_and_cluster_identity(used_config: Config) -> None:
     assert re.fullmatch(rf"{LATEST_STATE_MACHINE_VERSION}-[0-9a-f]{{32}}-abc123", identity.cluster_id)
 
 
+@pytest.mark.lengthy
 @pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")
 def test_memory_is_released_after_large_calls(config: Config, run_node: RunNode) -> None:
     """The connections stay open, so their threads must not retain the memory either."""
@@ -98,6 +99,7 @@ def test_memory_is_released_after_large_calls(config: Config, run_node: RunNode)
         eventually(lambda: rss_kib() < before + 16 * 1024)
 
 
+@pytest.mark.lengthy
 @pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")
 def test_peak_memory_is_bounded_under_concurrent_large_calls(config: Config, run_node: RunNode) -> None:
     """Without a limit, eight threads that send 20 MiB each could grow a node to 500 MB."""
@@ -122,6 +124,7 @@ def test_peak_memory_is_bounded_under_concurrent_large_calls(config: Config, run
 # Stopping
 
 
+@pytest.mark.lengthy
 @posix_only
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGINT])
 def test_signal_stops_node_cleanly(config: Config, run_node: RunNode, number: signal.Signals) -> None:
@@ -294,6 +297,7 @@ def test_start_with_changed_member_list_is_rejected(used_config: Config, ports: 
     assert "Editing the member list can lose committed entries" in errors
 
 
+@pytest.mark.lengthy
 def test_equivalent_address_spelling_is_accepted(config: Config, run_node: RunNode) -> None:
     """Operators may respell an address in config.json without meaning a different node."""
     for host in ("localhost", "LocalHost"):
@@ -374,6 +378,7 @@ def test_unusable_data_directory_fails_with_one_line_error(ports: PortAllocator,
     assert "choose another data directory" in errors
 
 
+@pytest.mark.lengthy
 @posix_only
 def test_full_disk_stops_node_without_losing_acknowledged_jobs(used_config: Config, run_node: RunNode) -> None:
     """A file size limit simulates the full disk."""

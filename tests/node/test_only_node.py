@@ -24,7 +24,7 @@ def test_only_node_without_files_is_rejected_with_the_remedies(config, name):
     assert not config.has_run_before(1)
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_only_node_restarts_with_its_files_but_not_after_their_loss(config, run_node):
     option = read_start_option("glassraft@.service")
     assert run_node(config, "--new").wait_until_leader().stop() == 0

@@ -53,7 +53,7 @@ def test_script_does_not_import_packages_that_startup_does_not_use(script: str) 
     assert set(loaded) & {*UNUSED_AT_STARTUP, *UNUSED_BY_SCRIPT[script]} == set()
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_node_command_does_not_import_what_other_commands_need(config: Config) -> None:
     loaded = list_modules_of_node(sys.executable, "-m", "glassraft", "node", config=config, directory=SCRIPTS_DIR)
     assert "glassraft.raft.server" in loaded

@@ -67,7 +67,7 @@ def test_supervised_node_prints_no_sentences(config: Config, run_node: RunNode, 
     assert terminal.read_until("end").splitlines()[1:] == ["end"]
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_waiting_node_says_what_to_do(
     ports: PortAllocator, tmp_path: Path, run_node: RunNode, terminal: Terminal
 ) -> None:
@@ -78,7 +78,7 @@ def test_waiting_node_says_what_to_do(
     assert "lost its vote" not in text
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 @pytest.mark.parametrize("condition", ["stopped", "closed"])
 def test_node_commits_and_exits_cleanly_if_its_terminal_accepts_no_output(
     config: Config, run_node: RunNode, terminal: Terminal, condition: str

@@ -126,6 +126,7 @@ def test_worker_drains_before_nodes_stop() -> None:
     assert int(worker["stop_grace_period"].removesuffix("s")) > int(grace_s)
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize(("name", "error"), [("n1", "GLASSRAFT_SECRETS is empty"), ("worker", "NAME:SECRET")])
 def test_service_refuses_to_start_without_secrets(project: Project, name: str, error: str) -> None:
     container = project.network.pods[name]
@@ -135,6 +136,7 @@ def test_service_refuses_to_start_without_secrets(project: Project, name: str, e
     assert error in output
 
 
+@pytest.mark.lengthy
 def test_application_on_host_runs_jobs_before_and_after_failover(project: Project) -> None:
     page = ManualPage("deployment.md")
     project.host.run_lines(*page.block(">> .env"))

@@ -33,6 +33,7 @@ def test_wheel_requires_packages_only_for_its_extras(wheel: Path) -> None:
     assert {line.partition("extra == ")[2] for line in requirements} == {'"django"', '"typed"', '"web"', '"test"'}
 
 
+@pytest.mark.lengthy
 def test_source_distribution_contains_what_the_wheel_is_built_from(wheel: Path, tmp_path: Path) -> None:
     pytest.importorskip("setuptools", minversion="77")
     script = f"from setuptools import build_meta; build_meta.build_sdist({str(tmp_path)!r})"
@@ -45,6 +46,7 @@ def test_source_distribution_contains_what_the_wheel_is_built_from(wheel: Path, 
     assert {*package_files(), *extras, *ALL_REQUIREMENTS} - names == set()
 
 
+@pytest.mark.lengthy
 def test_rebuild_in_the_same_checkout_omits_deleted_files(wheel: Path, tmp_path: Path) -> None:
     pytest.importorskip("setuptools", minversion="77")
     checkout = shutil.copytree(wheel.parent / "source", tmp_path / "checkout")

@@ -66,7 +66,7 @@ def request(port: int, cookies: SimpleCookie, method: str, path: str, body: str 
         connection.close()
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_every_job_is_done_despite_a_database_restart_and_a_killed_leader(
     python: Path, make_cluster: MakeCluster, ports: PortAllocator, tmp_path: Path
 ) -> None:

@@ -103,6 +103,7 @@ def test_three_commands_finish_a_job_as_in_the_tutorial(bin_dir: Path, tmp_path:
         assert cluster.wait(60) == 0
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("command", ["list", "cluster run --headless", "node --id 1", "doctor", "logs", "inspect"])
 def test_missing_config_names_the_init_command(command: str, bin_dir: Path, tmp_path: Path) -> None:
     process = run(bin_dir / "glassraft", *command.split(), directory=tmp_path)
@@ -128,6 +129,7 @@ def test_installed_command_reports_missing_cluster_or_tasks(bin_dir: Path, tmp_p
     assert (process.returncode, "No module named 'nowhere'" in process.stderr) == (2, True)
 
 
+@pytest.mark.lengthy
 def test_installed_worker_runs_jobs_from_other_directory_given_follower_address(
     bin_dir: Path, tmp_path: Path, make_cluster: MakeCluster
 ) -> None:

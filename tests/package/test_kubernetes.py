@@ -141,6 +141,7 @@ def test_nodes_start_and_get_their_names_before_any_is_ready() -> None:
     assert tuple(nodes["ordinals"]["start"] + index for index in range(nodes["replicas"])) == NODE_IDS
 
 
+@pytest.mark.lengthy
 def test_nodes_and_worker_wait_until_names_resolve_and_recover_after_all_addresses_change(kubelet: Kubelet) -> None:
     worker = kubelet.start_worker()
     for node in [kubelet.start_node(id, address=id) for id in NODE_IDS]:
@@ -168,6 +169,7 @@ def test_nodes_and_worker_wait_until_names_resolve_and_recover_after_all_address
     worker.stop()
 
 
+@pytest.mark.lengthy
 def test_bootstrap_survives_wrongly_resolved_names_and_node_that_lost_its_volume_joins_again(kubelet: Kubelet) -> None:
     kubelet.network.publish({host_name(id): id % 3 + 1 for id in NODE_IDS})
     for node in [kubelet.start_node(id, address=id) for id in NODE_IDS]:

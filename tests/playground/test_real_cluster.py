@@ -57,7 +57,7 @@ def state_during_election(events: list[Event], killed: Leader) -> ClusterState:
     return ClusterState.of(fold, {1, 2, 3} - {killed.id})
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_imported_playground_matches_real_cluster_state(recorded_failover: tuple[list[Event], Leader]) -> None:
     events, killed = recorded_failover
     real = state_during_election(events, killed)

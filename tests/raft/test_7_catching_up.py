@@ -102,7 +102,7 @@ def test_follower_catches_up_from_snapshot_at_5000_entries_per_second() -> None:
     assert world.follower_lag <= ENTRIES_PER_SECOND * 0.1, "and it stays so"
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_follower_never_catches_up_without_extra_log_retention() -> None:
     """This is why a leader retains extra entries for a follower that is receiving a snapshot."""
     settings = Settings()

@@ -108,6 +108,7 @@ class ReplayCheckingWorld(RandomWorld):
 
 
 @pytest.mark.thorough
+@pytest.mark.sampled(8, others="lengthy")
 @pytest.mark.parametrize("seed", range(20))
 def test_replaying_trace_events_reproduces_server_state(seed: int, monkeypatch: pytest.MonkeyPatch) -> None:
     """The run also checks every property, so tests/simulation/test_single_run.py omits these seeds."""

@@ -23,7 +23,7 @@ from tests.support.live_cluster import NO_DISK_RESERVE, eventually
 LAST_OPEN_RELEASE = "9489039b"
 IDS = (1, 2, 3)
 
-pytestmark = [pytest.mark.thorough, pytest.mark.parametrize("commit", [LAST_OPEN_RELEASE])]
+pytestmark = [pytest.mark.lengthy, pytest.mark.parametrize("commit", [LAST_OPEN_RELEASE])]
 
 SUBMITTER = """
 import signal, threading, time

@@ -58,6 +58,7 @@ def fail_and_retry_workflows(queue, rng):
             queue.retry_where(state="dead")
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("commit", [RELEASE_WITH_VERSION_8])
 def test_digests_stay_equal_if_workflows_are_retried_throughout_rolling_upgrade(release, tmp_path, ports):
     config = write_config(tmp_path / "cluster", ports.take(3))
@@ -103,6 +104,7 @@ def submit_corrected_prices(queue):
     return {queue.get(job)["args"][0] for job in jobs}
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("commit", [RELEASE_WITH_VERSION_9])
 def test_rules_for_bulk_retries_and_replacements_change_only_after_rolling_upgrade(release, tmp_path, ports):
     config = write_config(tmp_path / "cluster", ports.take(3))
@@ -138,6 +140,7 @@ def submit_other_job(queue, number):
     return queue.submit("other", number)
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("commit", [RELEASE_WITH_VERSION_10])
 def test_dead_workflows_are_retried_in_order_only_after_rolling_upgrade_under_load(release, tmp_path, ports):
     config = write_config(tmp_path / "cluster", ports.take(3))

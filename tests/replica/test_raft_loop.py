@@ -229,7 +229,7 @@ def test_next_deadline_includes_command_timeout(leader: ReplicaHarness) -> None:
     assert leader.replica.next_deadline == pytest.approx(leader.clock.now + COMMIT_OR_READ_TIMEOUT_S)
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_commands_are_rejected_at_uncommitted_entry_limit(leader: ReplicaHarness) -> None:
     limit = leader.server.settings.uncommitted_entries
     completions = []

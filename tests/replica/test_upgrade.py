@@ -79,7 +79,7 @@ def restart_with(world: RandomWorld, node: Node, capabilities: VersionedCommandH
     world.run(5.0)
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_cluster_stays_available_during_rolling_upgrade(world: RandomWorld) -> None:
     for node in world.nodes.values():
         assert versions(world) == {LATEST_STATE_MACHINE_VERSION}

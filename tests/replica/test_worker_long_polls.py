@@ -293,7 +293,7 @@ def test_ticks_repeat_until_all_due_jobs_are_ready(leader: ReplicaHarness) -> No
     assert ticks == 4, "256 rows each"
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_single_node_yields_to_inputs_between_ticks(lone_leader: ReplicaHarness) -> None:
     for _ in range(11):
         submit_scheduled(lone_leader, 1_000)

@@ -67,7 +67,7 @@ def test_unknown_host_fails_as_not_sent() -> None:
     assert not caught.value.sent
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 @pytest.mark.skipif(sys.platform != "linux", reason="only Linux can limit one connection's rate")
 def test_timeout_does_not_expire_while_request_is_in_transit(served: Any, connect: Connect) -> None:
     """The kernel buffers the whole request at once, then takes three seconds to send it."""

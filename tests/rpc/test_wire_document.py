@@ -21,7 +21,7 @@ def test_every_method_is_documented_once_with_a_help_text() -> None:
     )
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_example_client_submits_job(make_cluster: Callable[..., Cluster]) -> None:
     first, second, _ = (f"{node.host}:{node.port}" for node in make_cluster(3).config.nodes)
     [example] = re.findall(r"^```python\n(.*?)^```", DOCUMENT, re.DOTALL | re.MULTILINE)

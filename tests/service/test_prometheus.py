@@ -134,7 +134,7 @@ def sample_values(samples: Samples, name: str) -> Iterable[float]:
     return [value for (each, _), value in samples.items() if each == name]
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_live_cluster_serves_valid_metrics_and_health_pages(make_cluster: MakeCluster) -> None:
     cluster = make_cluster(3)
     ports = [node.port for node in cluster.config.nodes]
@@ -167,7 +167,7 @@ def test_live_cluster_serves_valid_metrics_and_health_pages(make_cluster: MakeCl
         assert http_get(port, "/RPC2")[0] == 405
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_node_without_leader_is_healthy_but_not_ready(make_cluster: MakeCluster) -> None:
     cluster = make_cluster(2)
     leader = cluster.leader().id

@@ -87,7 +87,7 @@ def first_violated_property(first_seed: int = 0) -> str:
     return next(failure.property for failure in failures if failure is not None)
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 @pytest.mark.usefixtures("frequent_crashes")
 def test_correct_rules_reach_bound_without_exceeding_it() -> None:
     probes = (
@@ -126,7 +126,7 @@ def omit_lost_flag(claim: Claim, *, is_lost: bool) -> Outcome:
     return replace(outcome, kind=ReleaseKind.ORDINARY) if isinstance(outcome, Release) else outcome
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 @pytest.mark.usefixtures("frequent_crashes")
 @pytest.mark.parametrize(
     ("rule", "broken"),

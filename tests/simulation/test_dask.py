@@ -28,7 +28,7 @@ if __name__ == "__main__":
 """
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 @pytest.mark.skipif(not has_dask, reason="Dask is not installed: pip install 'dask[distributed]'")
 def test_seeds_run_on_local_dask_cluster(tmp_path: Path) -> None:
     """The cluster runs in a subprocess, because Dask leaks threads."""

@@ -46,6 +46,7 @@ def repairs(result: Result) -> list[str]:
     return [stage for stage in LOCAL_REPAIRS_AND_WAITING for _ in range(result.coverage[f"repairs_{stage}"])]
 
 
+@pytest.mark.sampled(3, others="lengthy")
 @pytest.mark.parametrize("seed", [IN_MEMORY, ON_FILES])
 @pytest.mark.parametrize(
     ("fault", "raft", "expected"),
@@ -63,6 +64,7 @@ def test_damaged_node_is_repaired(seed: int, fault: DamageFile, raft: RaftSettin
     assert result.coverage["repairs_done"] == 1
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("seed", [IN_MEMORY, ON_FILES])
 @pytest.mark.parametrize("target", DAMAGE_TARGETS)
 def test_deleted_wal_is_noticed_and_needs_no_repair(seed: int, target: DamageTarget) -> None:
@@ -106,6 +108,7 @@ def test_random_faults_never_damage_two_of_three_nodes_at_once() -> None:
     assert result.coverage["damaged_raft_files"] == 1
 
 
+@pytest.mark.lengthy
 def test_every_property_holds_with_forced_disk_faults() -> None:
     coverage: Counter[str] = Counter()
     for seed in range(100, 106):

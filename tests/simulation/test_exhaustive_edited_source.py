@@ -56,7 +56,7 @@ def test_follower_that_does_not_cap_leader_commit_is_found(search_after_edit):
     assert "would be committed, but the log ends at 0; no property is violated in fewer than 3 moves" in done.stdout
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 @pytest.mark.parametrize(
     ("edit", "options", "violation"),
     [
@@ -76,7 +76,7 @@ def test_mistake_is_printed_and_recorded_as_a_run(search_after_edit, tmp_path, e
     assert violation in (tmp_path / "node-1.jsonl").read_text("utf-8")
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 @pytest.mark.parametrize("jobs", [1, 2])
 def test_search_is_inconclusive_if_the_server_has_a_new_attribute(search_after_edit, jobs):
     done = search_after_edit(NEW_ATTRIBUTE, f"--terms 1 --jobs {jobs}")

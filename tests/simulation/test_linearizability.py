@@ -189,7 +189,7 @@ def operations(draw: st.DrawFn) -> Operation:
 
 @settings(max_examples=400, deadline=None)
 @given(st.lists(operations(), max_size=5))
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_verdict_matches_brute_force_search(history: list[Operation]) -> None:
     violation = find_violation(history, Register())
     assert (violation is None) == is_linearizable_by_brute_force(history)
@@ -197,7 +197,7 @@ def test_verdict_matches_brute_force_search(history: list[Operation]) -> None:
         assert violation.culprit in violation.operations
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 @settings(max_examples=200, deadline=None)
 @given(st.lists(operations(), max_size=6))
 def test_reported_operations_are_minimal(history: list[Operation]) -> None:

@@ -60,6 +60,7 @@ def marks_for(name: str) -> list[pytest.MarkDecorator]:
     return [pytest.mark.lengthy if name in SLOWEST_MUTANTS else pytest.mark.thorough]
 
 
+@pytest.mark.sampled(12, others="lengthy")
 @pytest.mark.parametrize("name", [pytest.param(name, marks=marks_for(name)) for name in MUTANTS])
 def test_mutant_is_caught_by_external_check(name: str) -> None:
     detection = run_seeds_until_caught(name, START_SEEDS.get(name, 0), MAX_SEEDS_PER_TRIAL)

@@ -50,7 +50,7 @@ def numeric_constants(module: ModuleType) -> Iterator[str]:
             yield f"{module.__name__.removeprefix('glassraft.')}.{name}"
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_every_numeric_constant_is_tunable_or_explicitly_excluded() -> None:
     """A subprocess lists the simulator's modules, because other tests may have imported more into this process."""
     script = "import sys, glassraft.simulation.single_run; print(*sys.modules)"
@@ -113,7 +113,7 @@ def test_constants_and_watched_functions_are_restored_after_run() -> None:
     assert (log.Log.slice, raft_loop.run_once) == (log_slice, run_once)
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_run_with_overrides_reaches_limits_and_is_deterministic() -> None:
     seed = next(
         seed for seed in range(100) if "raft.log.MAX_ENTRIES_IN_MEMORY" in draw_run_inputs(seed).settings.bounds

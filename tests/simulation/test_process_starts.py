@@ -14,7 +14,7 @@ from glassraft.simulation.real_workers.world import TASKS, RealWorkerWorld, draw
 from glassraft.simulation.world.swappable_node_classes import UNMUTATED_NODE_COMPONENTS
 from glassraft.simulation.world.world import make_node_in_memory
 from glassraft.worker.executors import process_executor
-from tests.support.sampling import mostly_thorough
+from tests.support.sampling import mostly_lengthy
 
 CPUS = 2
 JOB_S = 2.0
@@ -133,6 +133,6 @@ def run_backlog(cell, monkeypatch):
         world.nodes[1].close()
 
 
-@pytest.mark.parametrize("cell", mostly_thorough(CELLS, *QUICK_CELLS), ids=str)
+@pytest.mark.parametrize("cell", mostly_lengthy(CELLS, *QUICK_CELLS), ids=str)
 def test_backlog_finishes_in_time(cell, monkeypatch):
     assert run_backlog(cell, monkeypatch) <= cell.bound_s

@@ -55,7 +55,7 @@ def test_same_seed_prints_same_transcript(capsys: pytest.CaptureFixture[str]) ->
     assert "work succeeded in" in transcripts[0]
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_seeds_reach_every_situation_and_every_property_holds(capsys: pytest.CaptureFixture[str]) -> None:
     with patch.object(command, "format_coverage_table", wraps=command.format_coverage_table) as format_table:
         assert command.main(["--real-workers", "--seeds", "20"]) == 0
@@ -205,7 +205,7 @@ def ignore_withdrawn_job(core: WorkerCore, event: Any) -> None:
         correct_on_prepared(core, event)
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 @pytest.mark.parametrize(
     ("owner", "rule", "broken", "violated"),
     [

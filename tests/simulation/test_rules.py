@@ -26,9 +26,6 @@ from glassraft.simulation.scenario.broken_rule_comparison import (
 LIVENESS_MUTANT = "newer-terms-ignored"
 """The mutant that violates only liveness: it never elects a leader, so it breaks no safety property."""
 
-SLOWEST_SEARCHES = {"votes-counted-twice", "every-append-truncates", "old-votes-count"}
-"""The mutants that take the model checker longest. Other tests search with five nodes and with late messages."""
-
 
 def load_script(name: str) -> str:
     return strip_transcript_output(lesson_path_for_broken_rule(name).read_text(encoding="utf-8"))
@@ -71,19 +68,15 @@ def test_script_header_states_rule_section_and_length(name: str) -> None:
 
 
 @pytest.mark.thorough
+@pytest.mark.sampled(4, others="lengthy")
 @pytest.mark.parametrize("name", [name for name in MUTANTS if name not in SEARCH_BOUNDS_BY_MUTANT])
 def test_script_found_by_shrinking_is_minimal(name: str) -> None:
     text = load_script(name)
     assert minimise_script(text, BrokenRuleLessonHeader.parse(text).violated_property) == text
 
 
-@pytest.mark.parametrize(
-    "name",
-    [
-        pytest.param(name, marks=pytest.mark.lengthy if name in SLOWEST_SEARCHES else pytest.mark.thorough)
-        for name in SEARCH_BOUNDS_BY_MUTANT
-    ],
-)
+@pytest.mark.lengthy
+@pytest.mark.parametrize("name", SEARCH_BOUNDS_BY_MUTANT)
 def test_claimed_shortest_length_matches_model_checker(name: str) -> None:
     result = find_shortest_counterexample(name)
     if name == LIVENESS_MUTANT:

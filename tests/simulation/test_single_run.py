@@ -38,6 +38,7 @@ SEEDS = int(os.environ.get("GLASSRAFT_SEEDS", "20"))
 SEEDS_PER_CASE = 5
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("first", range(FIRST_SEED, FIRST_SEED + SEEDS, SEEDS_PER_CASE))
 def test_every_property_holds_and_coverage_reports_only_known_probes(first: int) -> None:
     counts: Counter[str] = Counter()
@@ -68,6 +69,7 @@ def test_every_property_holds_on_sqlite_files(seed: int, seen: str) -> None:
     assert result.coverage[seen]
 
 
+@pytest.mark.lengthy
 def test_pipelined_batches_are_reordered_duplicated_and_lost() -> None:
     settings = draw_run_inputs(17).settings
     raft = replace(settings.raft, pipeline_batches=8, pipeline_bytes=32 * 1024, slow_link_s=0.008)
@@ -97,6 +99,7 @@ def test_candidate_may_learn_of_voter_removal_in_iteration_that_requests_votes()
     assert simulate(7644005).failure is None
 
 
+@pytest.mark.lengthy
 @pytest.mark.usefixtures("without_prefetch")
 def test_history_with_many_identical_concurrent_reads_is_checked_quickly() -> None:
     """Regression test: the checker tried every order of twelve identical reads and never finished."""
@@ -121,6 +124,7 @@ def record_in_subprocess(seed: int, directory: Path, hash_seed: str) -> dict[str
     return {path.name: path.read_bytes() for path in sorted(directory.iterdir())}
 
 
+@pytest.mark.lengthy
 def test_event_files_are_byte_identical_across_hash_seeds(tmp_path: Path) -> None:
     first = record_in_subprocess(5, tmp_path / "first", "1")
     second = record_in_subprocess(5, tmp_path / "second", "2")
@@ -149,6 +153,7 @@ def test_recording_into_regular_file_is_rejected(tmp_path: Path, capsys: pytest.
     assert "not a writable directory" in capsys.readouterr().err
 
 
+@pytest.mark.lengthy
 def test_recording_does_not_change_run(tmp_path: Path) -> None:
     silent, recorded = simulate(6), simulate(6, record=tmp_path)
     assert (silent.steps, silent.history) == (recorded.steps, recorded.history)
@@ -248,6 +253,7 @@ def test_node_may_vote_if_leader_message_and_leader_exit_arrive_together() -> No
     assert result.failure is None
 
 
+@pytest.mark.lengthy
 @pytest.mark.usefixtures("without_prefetch")
 def test_former_candidate_with_wiped_disk_may_vote_for_another_in_same_term() -> None:
     result = simulate(7201250)

@@ -32,6 +32,7 @@ def test_every_fault_script_targets_some_mutant() -> None:
     assert set(TARGETED_MUTANTS) == set(FAULT_SCRIPTS)
 
 
+@pytest.mark.sampled(9, others="lengthy")
 @pytest.mark.parametrize("story", FAULT_SCRIPTS)
 def test_fault_script_completes_without_violation(story: str) -> None:
     coverage: Counter[str] = Counter()

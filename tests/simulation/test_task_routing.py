@@ -17,7 +17,7 @@ def iter_specialised_seeds(first: int = 1) -> Iterator[int]:
     return (seed for seed in range(first, first + 400) if draw_run_inputs(seed).settings.specialised_workers)
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_specialised_workers_finish_all_jobs() -> None:
     """The limits are lowered so that the leader scans few rows at a time and saves its cursor."""
     left_to_others = 0
@@ -32,7 +32,7 @@ def test_specialised_workers_finish_all_jobs() -> None:
     assert left_to_others
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_leader_that_skips_newly_ready_jobs_is_detected() -> None:
     """The mutated leader resumes at its cursor and ignores jobs that became ready before that position."""
     with (

@@ -11,8 +11,7 @@ from pathlib import Path
 import pytest
 
 from glassraft.errors import GlassraftError
-from glassraft.learning.translations import ENGLISH_TRANSLATOR
-from glassraft.site import build, first_picture
+from glassraft.site import build
 from glassraft.site.__main__ import main
 from glassraft.site.build import read_python_licence
 from glassraft.site.build_cache import CACHE_ENV_VAR, cached_directory, read_files
@@ -76,7 +75,7 @@ def test_first_pictures_are_reproducible_and_show_a_leader() -> None:
     assert all(b"leader" in picture.lower() for picture in pictures.values())
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_recorded_steps_have_the_texts_that_their_links_open_and_four_pictures() -> None:
     files = render_lesson_pictures([1])
     recorded = json.loads(files["1.json"])
@@ -89,14 +88,8 @@ def test_recorded_steps_have_the_texts_that_their_links_open_and_four_pictures()
     assert all(b"leader" in picture.lower() for picture in pictures)
 
 
-@pytest.mark.parametrize(
-    "variants", [pytest.param("one", marks=pytest.mark.thorough), pytest.param("all", marks=pytest.mark.lengthy)]
-)
-def test_every_step_of_every_lesson_is_recorded(variants: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    if variants == "one":  # The previous test has all languages, themes and sizes.
-        monkeypatch.setattr(first_picture, "load_translators", lambda _: [ENGLISH_TRANSLATOR])
-        monkeypatch.setattr(first_picture, "THEMES_BY_SUFFIX", {"": first_picture.THEMES_BY_SUFFIX[""]})
-        monkeypatch.setattr(first_picture, "LESSON_SIZES_BY_SUFFIX", {"": first_picture.LESSON_SIZES_BY_SUFFIX[""]})
+@pytest.mark.lengthy
+def test_every_step_of_every_lesson_is_recorded() -> None:
     lessons = [json.loads(content) for name, content in render_lesson_pictures().items() if name.endswith(".json")]
     assert len(lessons) > 20
     for lesson in lessons:
@@ -152,7 +145,7 @@ def test_licence_of_another_python_version_is_never_shipped() -> None:
         read_python_licence("3.99.1")
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_edit_renames_only_the_directory_of_the_app(
     site_directory: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

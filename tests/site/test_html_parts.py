@@ -82,6 +82,7 @@ def test_html_has_the_words_of_the_drawn_tab_at_every_step(visit):
 
 
 @pytest.mark.thorough
+@pytest.mark.sampled(2, others="lengthy")
 @pytest.mark.parametrize("size", [PHONE, DESKTOP])
 @pytest.mark.parametrize("fragment", ["", "lesson=1", "lesson=6&step=4", "playground"])
 def test_hints_on_a_touch_screen_mention_neither_mouse_nor_keys(visit, fragment, size):
@@ -325,6 +326,7 @@ def test_page_follows_a_theme_that_was_switched_by_key(visit):
 
 
 @pytest.mark.thorough
+@pytest.mark.sampled(2, others="lengthy")
 @pytest.mark.parametrize("keys", ["", "z"], ids=["simple", "details"])
 @pytest.mark.parametrize("fragment", ["lesson=1", "lesson=6", "playground", "game=1"])
 def test_no_text_leaves_its_panel_on_a_phone(visit, fragment, keys):

@@ -34,6 +34,7 @@ def whole_score() -> tuple[int, int]:
     return right, asked
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("fragment", ["lesson=1", "lesson=1&step=6&edition=2", "lesson=1&lang=Deutsch"])
 def test_resumed_lesson_has_the_score_of_an_uninterrupted_one(whole_score, fragment):
     with visit("lesson=1") as before:
@@ -43,6 +44,7 @@ def test_resumed_lesson_has_the_score_of_an_uninterrupted_one(whole_score, fragm
         assert after.window.guide.score == whole_score
 
 
+@pytest.mark.lengthy
 def test_quiz_that_is_left_and_reloaded_saves_all_right_answers():
     with visit("quiz") as before:
         proceed(before, 14)

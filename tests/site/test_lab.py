@@ -39,7 +39,7 @@ def page():
     page.router.close_window()
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 @pytest.mark.parametrize(
     ("source", "check"),
     [(SKELETON, ""), (PRINTS_AND_RAISES, ""), ("class Raft(:", ""), ("", ""), (COMMITS_OLD_TERMS, "safety/figure-8")],
@@ -106,7 +106,7 @@ def test_worker_is_replaced_after_it_ran_out_of_memory(grader):
     assert grader.last("verdict")["needs_new_worker"]
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_replay_opens_at_the_failing_step_and_keeps_the_address(grader, page):
     grader.send("record", source=COMMITS_OLD_TERMS, check="safety/figure-8")
     page.send("lab_replay", files=grader.last("recording")["files"], check="safety/figure-8")

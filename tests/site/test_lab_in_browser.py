@@ -109,6 +109,7 @@ def drop_on_pane(page, name, text):
     page.dispatch_event("#lab-handout", "drop", {"dataTransfer": page.evaluate_handle(create, [name, text])})
 
 
+@pytest.mark.lengthy
 def test_dropped_file_is_opened_and_a_dropped_script_runs_on_it_until_it_is_edited(page):
     drop_on_pane(page, "my_raft.py", HEADER + "    def on_election_timeout(self): 1 / 0")
     press(page, "Replace")
@@ -123,6 +124,7 @@ def test_dropped_file_is_opened_and_a_dropped_script_runs_on_it_until_it_is_edit
     wait_for_text_in_picture(page, "invariants hold")
 
 
+@pytest.mark.lengthy
 def test_unused_import_and_undefined_annotation_do_not_fail_a_correct_file(page):
     assert "request: RequestVote)" in REFERENCE
     write(page, "from turtle import position\n" + REFERENCE.replace("request: RequestVote)", "request: Undefined)"))
@@ -130,6 +132,7 @@ def test_unused_import_and_undefined_annotation_do_not_fail_a_correct_file(page)
     expect(page.locator("#lab-summary")).to_contain_text("passed")
 
 
+@pytest.mark.lengthy
 def test_endless_loop_is_stopped_by_the_button_and_the_next_run_works(page):
     write(page, LOOPS_INSIDE_C)
     start_grading(page)
@@ -174,6 +177,7 @@ def test_text_file_is_opened_and_others_are_refused(page):
     assert download(page) == "# §5\npass\n"
 
 
+@pytest.mark.lengthy
 def test_version_of_another_tab_is_overwritten_only_on_request(page):
     other = page.context.new_page()
     other.goto("docs/")
@@ -204,6 +208,7 @@ def test_full_storage_is_reported_until_there_is_room(page):
     expect(page.locator("#lab-saved")).to_contain_text("Saved in this browser")
 
 
+@pytest.mark.lengthy
 def test_file_survives_a_reload_and_is_not_run(page):
     write(page, "print('§ saved')\nsum(iter(int, 1))")
     page.wait_for_function("key => localStorage.getItem(key)?.includes('§ saved')", arg=KEY)
@@ -216,6 +221,7 @@ def test_file_survives_a_reload_and_is_not_run(page):
     assert workers == ["python_worker.js"]
 
 
+@pytest.mark.lengthy
 @pytest.mark.usefixtures("site_directory")  # It skips the test if Node.js is missing.
 def test_site_without_solutions_neither_offers_nor_imports_them(chromium, tmp_path, monkeypatch):
     sources = ("glassraft/lab/reference.py", "tests/lab/solution_styles.py", "glassraft/lab/interface.py")
@@ -238,6 +244,7 @@ def test_site_without_solutions_neither_offers_nor_imports_them(chromium, tmp_pa
         wait_for_text_in_picture(page, "History")
 
 
+@pytest.mark.lengthy
 def test_hangs_are_survived_even_if_storage_is_blocked(chromium, site_url):
     with open_page(chromium, site_url, viewport={"width": 1360, "height": 860}) as page:
         page.add_init_script(BLOCK_STORAGE)

@@ -154,7 +154,7 @@ def test_old_cluster_and_its_history_are_released(monkeypatch):
         assert landing.window.model.leader is not None
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_random_clicks_break_no_invariant_and_the_picture_follows_them():
     choose = random.Random(1).choice
     with open_landing() as landing:

@@ -24,7 +24,7 @@ from tests.site.lesson_steps import LAPTOP, LESSONS, PHONE, PROJECTOR, play, set
 from tests.site.visitor import Visitor
 from tests.support.browser import open_page
 from tests.support.fake_page import FakePage
-from tests.support.sampling import mostly_thorough
+from tests.support.sampling import mostly_lengthy
 
 MIN_FONT_SIZES = {LAPTOP: 16, PROJECTOR: 24, PHONE: 14}
 """The smallest size of a lesson's text and answers in each viewport, in the screen's pixels."""
@@ -156,14 +156,13 @@ def find_problems_on_desktop(visitor: Visitor, size: tuple[int, int]) -> Iterato
         yield f"the text fits only at {FONTS[font].size * zoom:g} px; shorten it"
 
 
-@pytest.mark.parametrize(
-    "playthrough", mostly_thorough([*LESSONS, "lesson=86&lang=Deutsch"], "lesson=1"), indirect=True
-)
+@pytest.mark.parametrize("playthrough", mostly_lengthy([*LESSONS, "lesson=86&lang=Deutsch"], "lesson=1"), indirect=True)
 def test_no_drawn_text_is_clipped_or_overlapped(playthrough: Playthrough) -> None:
     assert_no_problems(playthrough.drawn_problems)
 
 
 @pytest.mark.thorough
+@pytest.mark.sampled(11, others="lengthy")
 @pytest.mark.parametrize("playthrough", [*LESSONS, *RULES], indirect=True)
 def test_no_html_text_is_clipped_overlapped_or_small_and_none_hides_its_panel(playthrough: Playthrough, pages) -> None:
     problems = []

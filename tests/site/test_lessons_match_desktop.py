@@ -94,6 +94,7 @@ def always_answer_b(guide: LessonRunner) -> Iterator[str]:
         yield from "b " if guide.current_step.choices and not guide.has_step_run else " "
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("fragment", LESSONS)
 def test_lesson_reaches_the_same_states_in_the_browser_as_on_the_desktop(page, fragment, tmp_path):
     place, _, number = fragment.partition("=")
@@ -108,6 +109,7 @@ def test_lesson_reaches_the_same_states_in_the_browser_as_on_the_desktop(page, f
     assert page.evaluate(PRESS_KEYS, bursts) == expected
 
 
+@pytest.mark.sampled(44, others="lengthy")
 @pytest.mark.parametrize("name", RULES)
 def test_broken_rule_reaches_the_same_states_in_the_browser_as_on_the_desktop(page, course, name):
     course.navigate(("rule", name))

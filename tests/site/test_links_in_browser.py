@@ -137,6 +137,7 @@ def build_figure_8(user: PlaygroundUser) -> None:
     assert user.logs() == ["124", "135", "135", "135", "135"]  # (d): it has been overwritten.
 
 
+@pytest.mark.lengthy
 def test_figure_8_is_built_by_clicks_and_its_link_opens_in_a_new_profile(page, chromium, site_url):
     go(page, PAUSED_PLAYGROUND, "playground")
     entries = page.evaluate("history.length")
@@ -156,6 +157,7 @@ def test_figure_8_is_built_by_clicks_and_its_link_opens_in_a_new_profile(page, c
         assert other.evaluate("location.href") == link
 
 
+@pytest.mark.lengthy
 def test_back_and_forward_return_to_pages_as_they_were_left(page):
     go(page, "lessons", "lessons")
     page.locator("#contents a[href='#lesson=2']").first.click()
@@ -177,6 +179,7 @@ def test_back_and_forward_return_to_pages_as_they_were_left(page):
     wait_for_fragment(page, "lesson=2&step=2&answer=b")
 
 
+@pytest.mark.lengthy
 def test_damaged_link_gets_a_message_that_is_only_text(page):
     truncated = "playground=" + encode_steps(["cluster 3", "timeout n1"])[:-5]
     go(page, truncated, "landing")
@@ -233,6 +236,7 @@ def test_recorded_run_opens_by_button_and_by_drop(page, tmp_path):
     wait_for(lambda: "n2 is a leader" in " ".join(state(page)["nodes"]))
 
 
+@pytest.mark.lengthy
 def test_progress_survives_damage_another_tab_and_a_reload(page):
     def stored() -> Any:
         return json.loads(page.evaluate("(key) => localStorage[key]", PROGRESS_KEY).replace("{torn", "{}"))
@@ -272,6 +276,7 @@ def serve_directory(directory: Path) -> Iterator[str]:
             thread.join()
 
 
+@pytest.mark.lengthy
 def test_embedded_page_works_in_a_frame_of_another_origin_without_storage(page, chromium, site_url, tmp_path):
     go(page, "lessons", "lessons")  # This page must not keep the processor busy.
     frame_tag = f'<iframe src="{site_url}#lesson=6&amp;step=1&amp;embed" width="1000" height="640"></iframe>'

@@ -12,7 +12,7 @@ from tests.support.site import serve_site
 if TYPE_CHECKING:
     from playwright.sync_api import Browser, Page
 
-pytestmark = pytest.mark.thorough
+pytestmark = pytest.mark.lengthy
 
 ARCHIVES = {"python_stdlib.zip", "glassraft.pack"}
 

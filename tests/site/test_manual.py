@@ -21,6 +21,7 @@ def test_commands_parse() -> None:
 
 
 @pytest.mark.thorough
+@pytest.mark.sampled(2, others="lengthy")
 @pytest.mark.parametrize("fragment", re.findall(r"^\| `#(.+?)` \|", MANUAL, re.MULTILINE))
 def test_link_opens(fragment: str) -> None:
     page = FakePage()

@@ -89,6 +89,7 @@ def expect_introduction(page):
     assert page.locator("#first-picture img").evaluate("(image) => image.decode().then(() => image.naturalWidth)") > 0
 
 
+@pytest.mark.lengthy
 def test_text_picture_and_progress_bar_appear_before_python(chromium, site_url):
     with open_page(chromium, site_url, color_scheme="dark") as page:
         page.add_init_script("window.Worker = class { postMessage() {} }")  # Python never finishes loading.
@@ -111,6 +112,7 @@ window.Worker = class {
 };"""
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize(
     ("options", "fragment", "picture"),
     [
@@ -135,6 +137,7 @@ def test_linked_lesson_is_shown_in_its_final_place_before_python(chromium, site_
         expect(page.locator("#lesson-next")).to_be_enabled()
 
 
+@pytest.mark.lengthy
 def test_still_lesson_follows_the_saved_progress_and_disappears_for_other_links(chromium, site_url):
     with open_page(chromium, site_url) as page:
         page.add_init_script(HOLD_BACK_PYTHON + """localStorage["glassraft.progress"] = '{"lesson 1": {"step": 2}}';""")
@@ -156,6 +159,7 @@ def test_page_without_javascript_says_so(chromium, site_url):
         expect(page.get_by_role("progressbar")).to_be_hidden()
 
 
+@pytest.mark.lengthy
 def test_page_without_webassembly_says_so(chromium, site_url):
     with open_page(chromium, site_url) as page:
         page.add_init_script("delete window.WebAssembly; window.Worker = class { postMessage() {} }")
@@ -165,6 +169,7 @@ def test_page_without_webassembly_says_so(chromium, site_url):
         expect(page.get_by_role("progressbar")).to_be_hidden()
 
 
+@pytest.mark.lengthy
 def test_job_is_submitted_by_keyboard_on_the_landing_page(desktop):
     go_to(desktop, "")
     tab_to(desktop, desktop.get_by_role("button", name="Submit a job"))
@@ -173,6 +178,7 @@ def test_job_is_submitted_by_keyboard_on_the_landing_page(desktop):
     wait_for(lambda: "job 2" in texts(desktop, "queue"))
 
 
+@pytest.mark.lengthy
 def test_submission_brings_its_steps_into_view_on_a_phone(phone):
     go_to(phone, "")
     phone.get_by_role("button", name="Submit a job").tap()
@@ -180,6 +186,7 @@ def test_submission_brings_its_steps_into_view_on_a_phone(phone):
         expect(phone.locator(f"canvas[data-panel={panel}]")).to_be_in_viewport(ratio=0.99)
 
 
+@pytest.mark.lengthy
 def test_playground_shows_its_controls_and_its_instruction_on_the_first_screen_of_a_phone(phone):
     go_to(phone, "glossary")
     change_motion_preference(phone, "no-preference")
@@ -206,6 +213,7 @@ def test_landing_page_has_room_for_all_its_panels(phone, desktop):
         assert page.locator("#surface").evaluate("(surface) => surface.scrollHeight === surface.clientHeight")
 
 
+@pytest.mark.lengthy
 def test_lesson_is_completed_by_touch_on_a_phone(phone):
     go_to(phone, "")
     phone.get_by_role("link", name="Start the first lesson").tap()
@@ -287,6 +295,7 @@ def test_lesson_is_completed_by_keyboard_alone(desktop):
     expect(desktop.get_by_role("heading", level=1)).to_have_text("Log replication")
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("focused", ["#lesson-title", "#lesson-next", "#surface"])
 def test_page_keys_change_the_step_wherever_the_focus_is(desktop, focused):
     go_to(desktop, "lesson=3&step=1")
@@ -296,6 +305,7 @@ def test_page_keys_change_the_step_wherever_the_focus_is(desktop, focused):
     expect(desktop.locator("#lesson")).to_have_attribute("data-step", "1")
 
 
+@pytest.mark.lengthy
 def test_search_keeps_the_focus_and_enter_opens_the_first_result(desktop):
     go_to(desktop, "lessons")
     desktop.get_by_role("searchbox").press_sequentially("figure 8")
@@ -305,6 +315,7 @@ def test_search_keeps_the_focus_and_enter_opens_the_first_result(desktop):
     expect(desktop.locator("#lesson-title")).to_contain_text("Figure 8")
 
 
+@pytest.mark.lengthy
 def test_search_result_opens_its_step(desktop):
     go_to(desktop, "search=odd%20number%20of%20nodes")
     desktop.get_by_role("searchbox").press("Enter")
@@ -340,6 +351,7 @@ def test_dark_mode_follows_the_system_while_a_lesson_is_open(desktop):
         desktop.wait_for_function(f"(colour) => ({CLUSTER_BACKGROUND})() === colour", arg=colour)
 
 
+@pytest.mark.lengthy
 def test_lesson_grows_on_a_projector_and_follows_the_zoom_of_the_browser(desktop):
     desktop.set_viewport_size({"width": 1920, "height": 1080})
     go_to(desktop, "lesson=6&step=5")
@@ -415,6 +427,7 @@ def test_click_that_ends_the_opening_tap_chooses_no_menu_item(phone):
     expect(phone.get_by_role("menu")).to_have_count(0)
 
 
+@pytest.mark.lengthy
 def test_reduced_motion_follows_the_system_while_a_lesson_is_open(desktop):
     go_to(desktop, "lesson=1&step=2")
     forward = desktop.locator("#lesson-next")

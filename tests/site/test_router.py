@@ -63,6 +63,7 @@ def test_handwritten_link_may_have_a_capital_answer_or_a_file_suffix(typed, frag
 
 
 @pytest.mark.thorough
+@pytest.mark.sampled(2, others="lengthy")
 @pytest.mark.parametrize(
     ("fragment", "reason"),
     [
@@ -122,7 +123,7 @@ def lesson_state(visitor: Visitor) -> object:
     return position, not guide.is_finished and guide.selected_choice, guide.playground.events
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 @pytest.mark.parametrize("number", [2, 22])
 def test_every_moment_of_a_lesson_opens_again_from_its_link(number):
     moments = {}
@@ -139,7 +140,7 @@ def test_every_moment_of_a_lesson_opens_again_from_its_link(number):
         assert not visitor.app.router.progress.is_lesson_done(f"lesson {number}")
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 @pytest.mark.parametrize("keys", ["2t", ",", ",3t"], ids=["moves", "undo", "both"])
 def test_link_holds_the_learners_own_moves_in_a_lesson(keys):
     with visit("lesson=6&step=3") as sender:
@@ -263,7 +264,7 @@ def test_paused_replay_has_its_time_in_the_link():
             assert shown[1][: len(shown[0])] == shown[0]
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_every_figure_of_the_paper_plays_and_continues_in_a_playground():
     with visit() as visitor:
         for entry in read_chapters(ROOT)[RAFT_PAPER_CHAPTER_TITLE]:

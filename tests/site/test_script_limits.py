@@ -166,7 +166,7 @@ run_examples([bait, "__import__('os').getpid()"])
 """
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_no_command_runs_code_or_opens_a_file_whatever_its_arguments(tmp_path):
     (tmp_path / "events").mkdir()
     (tmp_path / "bait.py").write_text("print('executed')")
@@ -175,7 +175,7 @@ def test_no_command_runs_code_or_opens_a_file_whatever_its_arguments(tmp_path):
     assert (result.returncode, result.stdout, result.stderr) == (0, "", "")
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_random_scripts_are_drawn_or_rejected_with_a_message():
     usages = [
         usage.replace("[OPTION=VALUE ...]", "").replace("[", "").replace("]", "").replace("run 5", "run 1")

@@ -114,6 +114,7 @@ def of_type(events, *kinds):
     return [event for event in events if isinstance(event, kinds)]
 
 
+@pytest.mark.lengthy
 def test_shapes_are_painted_at_the_resolution_of_the_screen(rig):
     shapes = (
         Rect("rect", 10, 10, 50, 50, RED, BLUE, 2),
@@ -140,6 +141,7 @@ def test_shapes_are_painted_at_the_resolution_of_the_screen(rig):
     assert dict(zip(expected, rig.page.evaluate(READ_PIXELS, list(map(list, expected))), strict=True)) == expected
 
 
+@pytest.mark.lengthy
 def test_mouse_wheel_and_resizing_reach_the_window(rig):
     mouse = rig.page.mouse
     mouse.move(10, rig.top + 20)
@@ -162,6 +164,7 @@ def test_mouse_wheel_and_resizing_reach_the_window(rig):
     assert rig.surface.size[0] == 800
 
 
+@pytest.mark.lengthy
 def test_keys_of_the_browser_and_of_html_controls_are_not_forwarded(rig):
     keyboard = rig.page.keyboard
     for key in ("k", "Shift+?", "ArrowLeft", "Control+k", "Meta+k", "Alt+k", "F2", "Tab"):
@@ -184,6 +187,7 @@ def test_keys_of_the_browser_and_of_html_controls_are_not_forwarded(rig):
     assert (rig.exchange(), answers) == ([], ["k 1"])
 
 
+@pytest.mark.lengthy
 def test_input_is_bounded_while_python_is_busy(rig):
     repeat = (
         "([type, options]) => { for (let i = 0; i < 1000; i++) document.querySelector('canvas').dispatchEvent(%s) }"
@@ -199,6 +203,7 @@ def test_input_is_bounded_while_python_is_busy(rig):
     assert len(rig.exchange()) == 64
 
 
+@pytest.mark.lengthy
 def test_timers_wait_while_the_tab_is_hidden(rig):
     set_hidden = """(value) => {
       Object.defineProperty(document, "hidden", { value, configurable: true });
@@ -211,6 +216,7 @@ def test_timers_wait_while_the_tab_is_hidden(rig):
     assert rig.exchange() + rig.exchange() == ["timer"]
 
 
+@pytest.mark.lengthy
 def test_menu_works_by_keyboard(rig):
     chosen, keyboard = rig.show_menu(), rig.page.keyboard
     assert rig.page.get_by_role("menuitem", name="<b>Restart</b>: it runs").is_disabled()
@@ -250,6 +256,7 @@ def test_sideways_touch_drags_and_vertical_touch_scrolls_the_page(phone):
     assert of_type(phone.exchange(), PointerPressed) == []
 
 
+@pytest.mark.lengthy
 def test_tooltip_and_download(rig):
     rig.surface.show_tooltip("the <i>whole</i> text", "cluster", 10, 10)
     with rig.page.expect_download() as download:
@@ -262,6 +269,7 @@ def test_tooltip_and_download(rig):
     assert rig.page.get_by_role("tooltip").count() == 0
 
 
+@pytest.mark.lengthy
 def test_exception_that_recurs_is_reported_once(rig):
     rig.page.evaluate("console.error = () => {}")
     for expected in (1, 0):

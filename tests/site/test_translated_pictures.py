@@ -21,7 +21,7 @@ def describe_picture(visitor: Visitor) -> dict[str, object]:
     return picture
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 @pytest.mark.parametrize("fragment", LESSONS)
 def test_every_german_step_has_the_english_picture(fragment: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(surface, "EARLY_S", 60.0)  # Every tick draws a frame.

@@ -56,6 +56,7 @@ def test_playground_explains_an_entry_names_a_branch_and_saves_files(page):
         assert content in data or data.startswith(b"\x89PNG")
 
 
+@pytest.mark.lengthy
 def test_no_key_of_the_playground_raises_an_exception(page):
     go_to(page, PAUSED_PLAYGROUND)
     elect(page, 1)
@@ -76,6 +77,7 @@ def test_broken_rule_is_compared_with_correct_raft(page):
     wait_for(lambda: sum("leader" in line for line in state(page)["nodes"]) == 1)
 
 
+@pytest.mark.lengthy
 def test_quiz_question_is_answered(page):
     go_to(page, "quiz")
     page.get_by_role("button", name="Continue").click()

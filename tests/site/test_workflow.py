@@ -21,7 +21,7 @@ def test_workflow_installs_the_requirements_of_the_manual_before_it_builds() -> 
     ]
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_modules_that_build_the_site_import_without_the_other_packages_of_the_tests() -> None:
     others = {name for file in ALL_REQUIREMENTS if file != DOCS_REQUIREMENTS for name in read_package_names(file)}
     blocked = [name for name, owners in metadata.packages_distributions().items() if owners[0].lower() in others]

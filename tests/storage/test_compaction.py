@@ -68,7 +68,7 @@ def test_log_with_gap_after_base_is_rejected(new_node: NodeDirectory) -> None:
 steps = st.lists(st.tuples(st.integers(0, 3), st.integers(0, 4), st.integers(0, 2)), min_size=1, max_size=10)
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 @settings(max_examples=60, deadline=None)
 @given(steps=steps)
 def test_compaction_and_append_match_list_model(steps: list[tuple[int, int, int]]) -> None:

@@ -39,7 +39,7 @@ def saves_until_killed(directory: Path, seed: str, kill_after: int) -> list[tupl
     return [(term, vote, last) for term, vote, last in saves]
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 @pytest.mark.parametrize("seed", ["a", "b", "c"])
 def test_completed_saves_survive_kill(new_node: NodeDirectory, tmp_path: Path, seed: str) -> None:
     random = Random(seed)

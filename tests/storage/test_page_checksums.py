@@ -60,7 +60,7 @@ def store(path):
         yield opened
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_any_flipped_bit_is_detected_at_startup(path):
     files, random = read_files(path.parent), Random(1)
     size = len(files[path.name])
@@ -338,7 +338,7 @@ def test_torn_checkpoint_is_completed_from_wal(store, path, monkeypatch):
             assert reopened.machine.applied_index == 500
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 @pytest.mark.parametrize("seed", range(4))
 def test_random_use_with_readers_rollbacks_and_kills_reports_no_damage(path, monkeypatch, seed):
     monkeypatch.setattr(queue_store, "CHECKPOINT_PAGES", 40)

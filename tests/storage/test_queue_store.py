@@ -214,7 +214,7 @@ def crash_image(new_node: NodeDirectory, monkeypatch: pytest.MonkeyPatch) -> Cra
     return image
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_queue_with_truncated_wal_recovers_to_earlier_commit(crash_image: CrashImage, new_node: NodeDirectory) -> None:
     wal, random = crash_image.wal, Random(7)
     lengths = [0, 31, 32, 33, len(wal) // 2, len(wal) - 1, len(wal), *(random.randrange(len(wal)) for _ in range(20))]

@@ -58,7 +58,7 @@ def read_state(path):
         return raft.hard_state, raft.read_entries(1, 99), files.log.index_ranges_by_term, raft.load_addresses()
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_flipped_bit_is_detected_or_changes_nothing(path):
     intact, files, random = read_state(path), read_files(path.parent), Random(1)
     used = [offset for offset, byte in enumerate(files[path.name]) if byte]

@@ -507,7 +507,7 @@ def test_exit_in_a_decorated_async_task_fails_only_its_job() -> None:
     assert run_sync(as_async(int)).ok
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 @pytest.mark.skipif(not hasattr(os, "fork"), reason="the platform has no fork")
 def test_forked_child_gets_its_own_loop_and_leaves_the_parents_intact() -> None:
     async def wait_for_thread() -> str:

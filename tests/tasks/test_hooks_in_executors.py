@@ -91,6 +91,7 @@ EXECUTORS = {
 }
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("name", EXECUTORS)
 def test_executor_runs_hooks_in_one_loop_and_isolates_jobs(name: str, tmp_path: Path) -> None:
     if name == "dask" and find_spec("distributed") is None:

@@ -10,7 +10,7 @@ import pytest
 
 from tests.support.scripts import ROOT
 
-pytestmark = [pytest.mark.thorough, pytest.mark.skipif(find_spec("mypy") is None, reason="mypy is not installed")]
+pytestmark = [pytest.mark.lengthy, pytest.mark.skipif(find_spec("mypy") is None, reason="mypy is not installed")]
 
 
 PROGRAM = """

@@ -17,7 +17,7 @@ from hypothesis import strategies as st
 from pydantic import BaseModel, SecretStr, ValidationError
 
 from glassraft import BadArgument, JobQueue, Task, task
-from tests.support.sampling import mostly_thorough
+from tests.support.sampling import mostly_lengthy
 from tests.tasks.annotated_values import (
     FIELDS_THAT_ARE_ALWAYS_STORED,
     Kind,
@@ -31,7 +31,7 @@ from tests.tasks.annotated_values import (
 
 pytestmark = [pytest.mark.hypothesis, pytest.mark.usefixtures("tasks_as_before")]
 
-EXAMPLE_COUNTS = mostly_thorough([40, 200], 40)
+EXAMPLE_COUNTS = mostly_lengthy([40, 200], 40)
 BERLIN = ZoneInfo("Europe/Berlin")
 TASK_NUMBERS = itertools.count()
 

@@ -128,7 +128,7 @@ def check_recording(seed: int, directory: Path, patch: pytest.MonkeyPatch, *, ha
     audit.raise_failures()
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 @pytest.mark.parametrize("seed", LIVE_SEEDS)
 def test_live_window_says_nothing_false_after_an_overflow(
     seed: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
@@ -145,6 +145,7 @@ def test_live_window_says_nothing_false_after_an_overflow(
     audit.raise_failures()
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("seed", mostly_thorough(FILE_SEEDS))
 def test_window_and_logs_say_nothing_false_if_files_lack_lines(
     seed: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
@@ -152,6 +153,7 @@ def test_window_and_logs_say_nothing_false_if_files_lack_lines(
     check_recording(seed, tmp_path, monkeypatch, has_gaps=True)
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("seed", mostly_thorough(SEEDS[::6]))
 def test_window_and_logs_say_nothing_false_if_files_are_complete(
     seed: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch

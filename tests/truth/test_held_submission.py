@@ -20,6 +20,7 @@ def submit_during_pause(lecture):
     lecture.index = lecture.leader.server.log.last_index
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("size", [3, 7])
 def test_job_advances_by_one_copy_per_step_and_playback_continues_after_the_last(size):
     with open_lecture(size=size) as lecture:

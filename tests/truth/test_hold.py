@@ -45,6 +45,7 @@ def kill(lecture, id):
     lecture.window.press_key("k")
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("copies", [1, 2])
 def test_pause_holds_the_entry_and_resume_continues_with_the_next_copy(lecture, copies):
     lecture.pause_at(copies)
@@ -110,6 +111,7 @@ def test_rewinding_keeps_the_hold_but_forbids_actions(lecture):
     assert not lecture.window.view.shows_held_entry
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("way_back", ["n", "]]]]]]", " ", "timeline"])
 def test_user_who_looks_back_can_return_to_the_held_entry(lecture, way_back):
     window = lecture.window
@@ -144,6 +146,7 @@ def test_entry_stays_at_two_copies_if_it_is_held_after_the_follower_with_a_copy_
     assert lecture.leader.server.commit_index < lecture.index
 
 
+@pytest.mark.lengthy
 def test_job_that_finished_during_a_hold_is_shown_as_done_and_survives_the_leader(idle_lecture):
     lecture, window = idle_lecture, idle_lecture.window
     complete_job = pause_at_majority_until_job_runs(lecture)
@@ -174,6 +177,7 @@ def test_resume_after_a_hold_has_ended_reports_the_skip(lecture, monkeypatch):
     assert lecture.window.view.skipped_events.text == "The picture was behind, and has skipped ahead."
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("ending", ["other_request", "hold_lapsed", "leader_lost", "not_held"])
 def test_window_says_why_the_cluster_has_moved_on_and_forbids_actions(lecture, monkeypatch, ending):
     if ending != "not_held":

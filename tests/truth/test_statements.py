@@ -14,7 +14,7 @@ from glassraft.narration.node_log_statements import CustomCommandApplied
 from glassraft.narration.node_records import StartFailed
 from glassraft.narration.replication_records import NoQuorumReturned
 from glassraft.narration.statement import Statement
-from tests.support.sampling import mostly_thorough
+from tests.support.sampling import mostly_lengthy, mostly_thorough
 from tests.truth import wording
 from tests.truth.registry import CHECKS, check_counts, checked_statements
 from tests.truth.runs import check_seed, choose_setting
@@ -42,20 +42,19 @@ def run_once(run: Callable[..., None], *arguments: int) -> set[type[Statement]]:
 
 @pytest.mark.sampled(4)
 @pytest.mark.parametrize(
-    "seed",
-    mostly_thorough(range(SEEDS), *range(SEEDS)[:QUICK_SEEDS]),
-    ids=lambda seed: f"{choose_setting(seed)}-{seed}",
+    "seed", mostly_lengthy(range(SEEDS), *range(SEEDS)[:QUICK_SEEDS]), ids=lambda seed: f"{choose_setting(seed)}-{seed}"
 )
 def test_every_statement_is_true(seed: int) -> None:
     run_once(check_seed, seed)
 
 
 @pytest.mark.sampled(4)
-@pytest.mark.parametrize("name", mostly_thorough(SCENARIOS, *QUICK_SCENARIOS))
+@pytest.mark.parametrize("name", mostly_lengthy(SCENARIOS, *QUICK_SCENARIOS))
 def test_every_statement_of_a_scenario_is_true(name: str) -> None:
     run_once(SCENARIOS[name])
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("seed", mostly_thorough(range(SEEDS // 6)))
 def test_every_statement_is_true_if_the_window_cannot_control_nodes(seed: int) -> None:
     check_seed(seed, "by hand")
@@ -74,7 +73,7 @@ def test_every_kind_of_statement_has_a_check_or_a_reason_for_none() -> None:
     assert set(list_kinds()) - CHECKS.keys() == NOT_COMPARED.keys()
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_every_kind_of_statement_with_a_check_is_compared_in_a_quick_seed_or_a_scenario() -> None:
     compared: set[type[Statement]] = set()
     for seed in range(QUICK_SEEDS):

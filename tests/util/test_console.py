@@ -85,7 +85,7 @@ def test_ctrl_c_stays_silent_if_loading_hook_is_installed() -> None:
     assert process.stderr == b""
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 @pytest.mark.parametrize(
     "program",
     [
@@ -113,7 +113,7 @@ def test_print_line_ignores_broken_pipe(unbuffered: str) -> None:
     assert (process.returncode, process.stderr) == (3, b"")
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 @pytest.mark.skipif(sys.platform == "win32", reason="the test closes a stream with a POSIX shell")
 @pytest.mark.parametrize("number", [0, 1, 2])
 def test_command_succeeds_with_closed_standard_stream(number: int) -> None:

@@ -148,7 +148,7 @@ def test_secrets_file_keeps_its_mode_when_a_secret_is_added(tmp_path):
     assert mode_of(file) == 0o400
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_backup_is_private_and_keeps_its_mode_when_it_is_replaced(make_cluster, public):
     file = public / "orders.backup"
     with JobQueue(make_cluster(1).config.path) as queue:
@@ -164,7 +164,7 @@ def test_backup_is_private_and_keeps_its_mode_when_it_is_replaced(make_cluster, 
             assert (file.stat().st_uid, mode_of(file)) == (0, 0o600)
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_files_of_a_cluster_are_private_and_a_snapshot_keeps_the_mode_of_the_queue(make_cluster):
     cluster = make_cluster(3, limits=SHORT_LOG_LIMITS)
     data, leader = cluster.config.folders.data, cluster.leader().id

@@ -72,6 +72,7 @@ def site(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactor
             yield Site(direct, proxied)
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("prefix", ["/plain", "/without-headers/plain"])
 def test_dashboard_without_login_rejects_proxied_visitor(site: Site, prefix: str) -> None:
     assert site.proxied.get(f"{prefix}/jobs").status_code == 403

@@ -59,6 +59,7 @@ def page(browser: "Browser", url: str) -> Iterator["Page"]:
         yield opened
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("has_javascript", [True, False])
 def test_dead_job_is_found_read_and_retried_and_then_all_that_match(
     browser: "Browser", url: str, queue: JobQueue, has_javascript: bool
@@ -90,6 +91,7 @@ def test_dead_job_is_found_read_and_retried_and_then_all_that_match(
         expect(page.get_by_role("heading", level=1)).to_contain_text("2 jobs retried")
 
 
+@pytest.mark.lengthy
 def test_open_page_shows_the_new_leader_then_the_loss_of_the_quorum_and_the_recovery(
     browser: "Browser", make_cluster: MakeCluster, ports: PortAllocator, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -140,6 +142,7 @@ def test_every_page_shows_markup_as_text_fits_its_window_and_has_enough_contrast
         expect(page.locator(part)).to_contain_text("<script>alert(2)</script></pre>")
 
 
+@pytest.mark.lengthy
 def test_refresh_keeps_typed_text_focus_scroll_position_and_open_details(page: "Page", queue: JobQueue) -> None:
     job = add_dead_job(queue, "shop.charge")
     queue.submit_many([{"task": "mail.send"}] * 30)
@@ -163,6 +166,7 @@ def test_refresh_keeps_typed_text_focus_scroll_position_and_open_details(page: "
     expect(page.locator("main")).to_be_focused()  # and not the Cancel button that took the place of Retry
 
 
+@pytest.mark.lengthy
 def test_refresh_stops_while_it_is_paused(page: "Page", queue: JobQueue) -> None:
     page.add_init_script(COUNT_FETCHES)
     page.clock.install()
@@ -183,6 +187,7 @@ def test_refresh_stops_while_it_is_paused(page: "Page", queue: JobQueue) -> None
     expect(page.locator("#results")).to_contain_text("mail.send")
 
 
+@pytest.mark.lengthy
 def test_selection_pauses_the_content_visibly_but_not_the_status(
     page: "Page", queue: JobQueue, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -203,6 +208,7 @@ def test_selection_pauses_the_content_visibly_but_not_the_status(
     expect(page.locator("#results")).to_contain_text("mail.send")
 
 
+@pytest.mark.lengthy
 def test_notice_does_not_outlast_the_pause_of_a_queue(page: "Page", queue: JobQueue) -> None:
     queue.submit("mail.send")
     page.clock.install()
@@ -215,6 +221,7 @@ def test_notice_does_not_outlast_the_pause_of_a_queue(page: "Page", queue: JobQu
     expect(page.get_by_role("status")).to_have_count(0)
 
 
+@pytest.mark.lengthy
 def test_page_stays_and_warns_while_a_proxy_answers_in_place_of_the_dashboard(page: "Page") -> None:
     page.goto("/queues")
     page.route("**/queues", lambda route: route.fulfill(content_type="text/html", body="<main id=main>Log in</main>"))
@@ -225,6 +232,7 @@ def test_page_stays_and_warns_while_a_proxy_answers_in_place_of_the_dashboard(pa
     expect(page.get_by_role("alert")).to_have_count(0)
 
 
+@pytest.mark.lengthy
 def test_double_click_acts_once_while_the_response_is_slow(
     page: "Page", queue: JobQueue, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -252,6 +260,7 @@ def test_double_click_acts_once_while_the_response_is_slow(
     assert len(queue.list()["jobs"]) == 1
 
 
+@pytest.mark.lengthy
 def test_queue_can_be_paused_by_keyboard_and_the_theme_is_remembered(page: "Page", queue: JobQueue) -> None:
     queue.submit("mail.send", queue="a/../b?c#d")
     page.goto("/queues")

@@ -25,7 +25,7 @@ from tests.web.support import submit_dead_job, write_patient_script
 if TYPE_CHECKING:
     from playwright.sync_api import Browser, Page
 
-pytestmark = pytest.mark.thorough
+pytestmark = pytest.mark.lengthy
 
 FIND_LOW_CONTRAST = Path(__file__).with_name("find_low_contrast.js").read_text(encoding="utf-8")
 

@@ -44,6 +44,7 @@ def describe_nodes(app: Flask) -> ClusterStatus:
         return data.nodes()
 
 
+@pytest.mark.lengthy
 def test_visitor_can_do_only_what_their_secret_allows(
     make_cluster: MakeCluster, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -74,6 +75,7 @@ def test_visitor_can_do_only_what_their_secret_allows(
         eventually(lambda: client.get("/", auth=logins["viewer"]).status_code == 401)
 
 
+@pytest.mark.lengthy
 @pytest.mark.skipif(shutil.which("openssl") is None, reason="openssl is not installed")
 def test_dashboard_needs_no_secret_of_its_own_and_own_login_is_limited_by_it(
     make_cluster: MakeCluster, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
@@ -94,6 +96,7 @@ def test_dashboard_needs_no_secret_of_its_own_and_own_login_is_limited_by_it(
         assert (data.queues(), data.permissions) == ([], Permissions())
 
 
+@pytest.mark.lengthy
 def test_secrets_that_are_not_enforced_yet_are_no_authentication(make_cluster: MakeCluster, tmp_path: Path) -> None:
     create_accounts(tmp_path / "secrets.json")
     cluster = make_cluster(1, secrets=str(tmp_path / "secrets.json"), access="offered")
@@ -111,6 +114,7 @@ def test_nobody_is_let_in_while_no_node_can_check_their_secret(ports: PortAlloca
         assert [client.get(page).status_code for page in ("/nodes", "/jobs")] == [200, 503]
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("failure", ["kill", "pause"])
 def test_dashboard_follows_leader_and_shows_stale_data_without_quorum(
     make_cluster: MakeCluster, failure: str, monkeypatch: pytest.MonkeyPatch
@@ -183,6 +187,7 @@ def test_progress_page_waits_for_read_barrier_only_if_operation_is_missing(
         assert (app.test_client().get("/bulk/c16j00").status_code, stale_flags) == (404, [True, False])
 
 
+@pytest.mark.lengthy
 @pytest.mark.skipif(not hasattr(os, "fork"), reason="there is no fork on this system")
 def test_dashboard_that_was_used_before_fork_works_in_both_processes(make_cluster: MakeCluster) -> None:
     cluster = make_cluster(1)

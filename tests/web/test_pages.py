@@ -49,6 +49,7 @@ def test_markup_and_control_characters_are_shown_as_text_on_every_page(queue: Jo
 
 
 @pytest.mark.thorough
+@pytest.mark.sampled(2, others="lengthy")
 @pytest.mark.parametrize("name", ["a/b", "..", "/", "a?b=c&d#e", "100%2F", "日本語 é", " padded ", "+", "😀" * 200])
 def test_any_name_works_in_links_and_forms_under_a_prefix(queue: JobQueue, clock: ManualClock, name: str) -> None:
     job = add_dead_job(queue, name, queue_name=name)

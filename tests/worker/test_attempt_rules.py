@@ -59,7 +59,7 @@ queue.wait([{poison.id!r}, {neighbour.id!r}], 60)
         assert [queue.get(job.id)["state"] for job in (poison, neighbour)] == ["dead", "succeeded"]
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_crash_of_async_process_kills_only_its_cause_and_jobs_with_one_attempt(queue: JobQueue, log: str) -> None:
     kinds = [(True, 2), (False, 2), (False, 2), (False, 1)]
     jobs = [queue.submit("shares_process", log, [4, 7], each, max_attempts=n, backoff=NO_BACKOFF) for each, n in kinds]

@@ -36,7 +36,7 @@ def submit_without_importing(queue: JobQueue, name: str, *args: Any, **options: 
         return queue.submit(name, *args, **options)
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 @pytest.mark.parametrize("executor", ["threads", "processes"])
 def test_hung_job_times_out_and_its_handler_runs(queue: JobQueue, executor: str) -> None:
     job = submit_without_importing(queue, "hangs_declared")

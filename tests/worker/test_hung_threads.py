@@ -92,7 +92,7 @@ def test_abandoned_call_that_finishes_is_not_reported(monkeypatch):
     run_with_pool(body)
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_process_with_many_hung_threads_is_replaced_without_interrupting_a_job(tmp_path, caplog):
     gate = tmp_path / "gate"
     with closing(InMemoryQueue()) as queue, running_workers(Worker(queue, TASKS, concurrency=2)):

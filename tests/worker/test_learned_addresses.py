@@ -43,6 +43,7 @@ def address(ports: PortAllocator, tmp_path_factory: pytest.TempPathFactory) -> I
         yield "127.0.0.1", port
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("uses_own_pool", [False, True])
 def test_tasks_call_the_nodes_that_the_worker_has_learned(
     lost_node: LeaderClient, address: Address, uses_own_pool: bool
@@ -94,6 +95,7 @@ async def describes_its_client_async() -> list[float]:
     return describes_its_client()
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("kind", ["processes", "threads", "pool"])
 def test_tasks_get_the_leader_and_the_timeout_of_their_worker(
     lost_node: LeaderClient, address: Address, kind: str

@@ -37,6 +37,7 @@ def events(job):
     return [row["event"] for row in job.refresh()["history"]]
 
 
+@pytest.mark.lengthy
 @pytest.mark.skipif(sys.platform == "win32", reason="Windows has no SIGSTOP")
 @pytest.mark.parametrize("task", ["returns_pid", "returns_pid_async"])
 def test_job_that_is_sent_to_a_process_which_then_dies_idle_uses_no_attempt(queue, task, caplog):
@@ -53,6 +54,7 @@ def test_job_that_is_sent_to_a_process_which_then_dies_idle_uses_no_attempt(queu
     assert job.refresh()["attempt"] == 1
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("task", ["returns_pid", "returns_pid_async"])
 def test_worker_whose_processes_cannot_start_says_so_and_does_not_churn_through_jobs(queue, task, tmp_path, caplog):
     jobs = [queue.submit(task, max_attempts=1) for _ in range(9)]
@@ -67,6 +69,7 @@ def test_worker_whose_processes_cannot_start_says_so_and_does_not_churn_through_
     assert [job.refresh()["attempt"] for job in jobs] == [1] * 9
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("task", ["returns_pid", "returns_pid_async"])
 def test_failing_start_hook_is_reported_without_a_job(queue, task, tmp_path, caplog):
     initializer = partial(lifecycle_tasks.fail_to_start_without, tmp_path / "fixed")
@@ -93,6 +96,7 @@ def test_shutdown_kills_a_process_whose_start_hangs(queue, task, tmp_path, monke
     eventually(lambda: int(pid_file.name) not in [each.pid for each in multiprocessing.active_children()], 60)
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("task", ["returns_pid", "returns_pid_async"])
 def test_hung_start_of_the_only_process_is_replaced_and_killed(queue, task, tmp_path, monkeypatch):
     monkeypatch.setattr(pending_starts, "MAX_START_DELAY_S", 0.0)
@@ -109,7 +113,7 @@ def test_hung_start_of_the_only_process_is_replaced_and_killed(queue, task, tmp_
         eventually(lambda: "problem" not in queue.workers.list()[0], 60)
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 @pytest.mark.parametrize("task", ["returns_pid", "returns_pid_async"])
 def test_overtaken_start_finishes_its_hook_and_exits_normally(queue, task, tmp_path, monkeypatch):
     monkeypatch.setattr(pending_starts, "MAX_START_DELAY_S", 0.0)
@@ -136,6 +140,7 @@ def test_job_that_an_executor_rejects_uses_no_attempt_and_is_not_claimed_until_i
     assert (caplog.text.count("s: the executor rejected the job"), job.refresh()["attempt"]) == (1, 1)
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("executor", ["processes", "threads", "pool"])
 @pytest.mark.parametrize("task", ["saves_its_place", "saves_its_place_async"])
 def test_task_can_save_its_place_during_the_grace_period(queue, executor, task, tmp_path):
@@ -149,6 +154,7 @@ def test_task_can_save_its_place_during_the_grace_period(queue, executor, task, 
     assert (job.refresh()["failures"], job.progress) == (0, (0.5, "cancelled: False"))
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("has_neighbour", [False, True])
 @pytest.mark.parametrize(
     ("module", "broken", "working"),

@@ -72,7 +72,7 @@ def wait_for_event(jobs: Sequence[Job[Any]], event: str) -> None:
     eventually(lambda: all(event in events(job) for job in jobs))
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 @pytest.mark.parametrize("executor", ["processes", "threads", "futures"])
 @pytest.mark.parametrize("task", ["double", "leaks_none"], ids=["sync", "async"])
 @pytest.mark.usefixtures("no_expiry")

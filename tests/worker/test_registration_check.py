@@ -86,7 +86,7 @@ def test_worker_stops_without_using_an_attempt_if_its_processes_differ(
     assert message in str(error)
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 @pytest.mark.parametrize(
     ("parts", "result"),
     [

@@ -15,7 +15,7 @@ from glassraft.worker.core import claims
 from tests.conftest import MakeCluster
 from tests.support.workers import running_workers
 
-pytestmark = pytest.mark.thorough
+pytestmark = pytest.mark.lengthy
 
 TIMEOUT_S = 2.0
 PADDING = "x" * 100_000

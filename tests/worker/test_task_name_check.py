@@ -118,7 +118,7 @@ def test_worker_claims_nothing_until_the_other_one_has_exited(queue: JobQueue) -
     assert "conflict" not in report_other_worker(queue)
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_running_worker_stops_if_an_older_one_turns_up(queue: JobQueue) -> None:
     worker = make_worker(queue)
     with ThreadPoolExecutor(1) as thread:
@@ -131,7 +131,7 @@ def test_running_worker_stops_if_an_older_one_turns_up(queue: JobQueue) -> None:
             worker.stop_now()
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_new_leader_learns_the_modules_of_a_running_worker(
     make_cluster: MakeCluster, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -44,7 +44,7 @@ def recordings(work_dir: Path) -> RecordingsByNode:
     return trials.record_simulated_cluster_io(work_dir / "cluster", 1, 0.6)
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_nodes_keep_guarantees_after_power_loss_at_any_step(recordings: RecordingsByNode, work_dir: Path) -> None:
     results = list(trials.run_trials(recordings, work_dir / "left", Random(1), 0.04))
     assert len(results) > 100
@@ -64,7 +64,7 @@ def without_syncs(recording: DiskRecording, ending: str) -> DiskRecording:
     return replace(recording, steps=steps)
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 @pytest.mark.parametrize(
     ("ending", "seen"),
     [

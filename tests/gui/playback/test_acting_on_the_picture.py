@@ -118,7 +118,7 @@ def test_completion_is_not_replayed():
     assert viewing.present.metrics.latest_job.state == "succeeded"
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_slow_replication_is_shown_live_with_the_entry_on_its_way():
     viewing = watch_submission(0.0, SLOW_RECORDING)
     present = viewing.present

@@ -71,7 +71,7 @@ def describe_moment(model):
     return facts
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_moments_are_the_same_live_rewound_and_replayed(monkeypatch):
     limit_history(monkeypatch, chunks=50, records_per_chunk=150)
     monkeypatch.setattr(role_timeline, "MAX_ROLE_SPANS", 4)

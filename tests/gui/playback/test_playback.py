@@ -54,7 +54,7 @@ def node_snapshots(model: ClusterModel) -> dict[int, object]:
     }
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_seek_restores_past_state_and_sentences(playback: Playback, script: EventScript) -> None:
     """Seek back and forth, and compare with a model that has applied no later events."""
     for at_s in (14.0, 0.5, 2.95, 7.7, 11.5, 3.0, 13.9, 7.55):

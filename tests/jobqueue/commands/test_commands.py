@@ -227,7 +227,7 @@ arbitrary_values = st.recursive(
 )
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 @given(st.dictionaries(st.sampled_from(sorted(job_options.JOB_OPTION_VALIDATORS)), arbitrary_values))
 def test_arbitrary_job_is_rejected_or_encoded_canonically(job: dict[str, Any]) -> None:
     try:

@@ -183,7 +183,7 @@ times_near_dst_changes = st.sampled_from(
 )
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 @settings(max_examples=60, deadline=None)
 @given(line=cron_expressions, zone=st.sampled_from(ZONES), start=times_near_dst_changes, seconds=st.integers(0, 7_200))
 @example(line="*/15 2 * * *", zone="Europe/Berlin", start=datetime(2026, 3, 28, 20, tzinfo=UTC), seconds=0)

@@ -47,7 +47,7 @@ def test_results_are_kept_until_the_dependent_finishes(queue: ModelDriver, monke
     assert queue.connection.execute("SELECT count(*) FROM dependencies").fetchone() == (1,)
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_results_are_kept_beyond_the_limit_on_succeeded_jobs(queue: ModelDriver) -> None:
     queue.set_cluster(kept_succeeded=1_000)
     jobs, then = run_batch(queue, 1_000, None)

@@ -70,7 +70,7 @@ def test_filter_excludes_jobs_submitted_after_the_command(queue: QueueDriver) ->
     assert queue.get(later)["state"] == "ready"
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 def test_bulk_retry_of_5_000_jobs_does_not_block_other_commands(queue: QueueDriver) -> None:
     jobs = make_dead_jobs(queue, 5_000)
     operation = start_bulk(queue, "Retry", state="dead")

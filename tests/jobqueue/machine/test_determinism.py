@@ -50,6 +50,7 @@ def expected_state(log: list[Entry]) -> tuple[str, dict[str, list[Any]]]:
     return replay(log, commits={entry[0] for entry in log}, restarts=set())
 
 
+@pytest.mark.lengthy
 @settings(max_examples=15, deadline=None)
 @given(cuts=st.sets(st.integers(1, 250)), restarts=st.sets(st.integers(1, 250), max_size=20))
 def test_state_is_independent_of_transaction_boundaries_and_restarts(

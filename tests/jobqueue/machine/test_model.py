@@ -25,7 +25,7 @@ from glassraft.simulation.queue_model import timers as model_timers
 from tests.jobqueue.machine.model_driver import ModelDriver
 from tests.support.queue_driver import START_MS
 
-pytestmark = pytest.mark.thorough
+pytestmark = pytest.mark.lengthy
 
 QUEUES = ["default", "a", "b"]
 SCHEDULES = ["hourly", "nightly"]

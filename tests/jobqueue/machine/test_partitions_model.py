@@ -193,7 +193,7 @@ class PartitionsAgainstModel(RuleBasedStateMachine):
                 assert self.queue.machine.count_claimable_jobs([queue]) == len(self.startable_jobs(queue))
 
 
-TestPartitionsAgainstModel = pytest.mark.thorough(PartitionsAgainstModel.TestCase)
+TestPartitionsAgainstModel = pytest.mark.lengthy(PartitionsAgainstModel.TestCase)
 TestPartitionsAgainstModel.settings = settings(max_examples=60, stateful_step_count=30, deadline=None)
 
 

@@ -55,6 +55,7 @@ def apply_random_step(queue, rng, step):
         queue.tick(rng.choice((1, MINUTE_MS, 6 * MINUTE_MS)))
 
 
+@pytest.mark.lengthy
 @pytest.mark.parametrize("seed", range(6))
 def test_pruning_of_id_ranges_matches_model_under_random_operations(monkeypatch, seed):
     rng = Random(seed)

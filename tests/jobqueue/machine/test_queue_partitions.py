@@ -98,7 +98,7 @@ steps = st.lists(
 )
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 @settings(max_examples=60, deadline=None)
 @given(fair=st.booleans(), most=st.integers(1, 3), ada=st.integers(1, 5), steps=steps)
 def test_running_jobs_never_exceed_queue_or_partition_limits(

@@ -178,7 +178,7 @@ def test_order_of_ids_does_not_matter_even_if_job_is_older_than_members_of_its_b
             assert [complete_ready_jobs(queue) for _ in steps] == [[step] for step in steps]
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 @pytest.mark.parametrize("selection", ["filter", "newest first"])
 def test_work_of_retrying_a_group_is_linear_in_its_size(selection):
     def count_sqlite_steps(size):

@@ -11,7 +11,7 @@ from glassraft.jobqueue.machine.workflows import dependencies, restoration
 from tests.jobqueue.machine.bulk_driver import finish_bulk, start_bulk
 from tests.jobqueue.machine.model_driver import ModelDriver
 from tests.jobqueue.machine.wait_explanations import explain_waiting
-from tests.support.sampling import mostly_thorough
+from tests.support.sampling import mostly_lengthy
 
 
 def fail_all(queue):
@@ -125,7 +125,7 @@ def submit_random_workflow(queue, rng):
     return {job: [one for each in after for one in members.get(each, [each])] for job, after in after_by_job.items()}
 
 
-@pytest.mark.parametrize("seed", mostly_thorough(range(90), *range(4)))
+@pytest.mark.parametrize("seed", mostly_lengthy(range(90), *range(4)))
 def test_no_step_starts_before_its_dependencies_after_a_retry_by_filter_under_tiny_budgets(seed, monkeypatch):
     rng = random.Random(seed)
     monkeypatch.setattr(restoration, "MAX_EARLY_RESTORATIONS_PER_COMMAND", rng.choice([1, 2, 256]))

@@ -18,7 +18,7 @@ from glassraft.service.prometheus import format_metrics
 from tests.jobqueue.machine.bulk_driver import start_bulk
 from tests.jobqueue.queries.job_listing import list_all
 from tests.support.queue_driver import START_MS, QueueDriver
-from tests.support.sampling import mostly_thorough
+from tests.support.sampling import mostly_lengthy
 
 TEXTS = ["Müller", 'a "b"', "100%", "x[*]?", "C:\\tmp"]
 
@@ -48,7 +48,7 @@ def assert_task_counts_are_exact(queue: QueueDriver) -> None:
 
 @pytest.mark.sampled(4)
 @pytest.mark.parametrize("op", JOB_STATES_BY_BULK_OPERATION)
-@pytest.mark.parametrize("seed", mostly_thorough(range(36), 0, 13, 26))
+@pytest.mark.parametrize("seed", mostly_lengthy(range(36), 0, 13, 26))
 def test_list_count_and_bulk_operation_select_same_jobs(
     queue: QueueDriver, monkeypatch: pytest.MonkeyPatch, op: str, seed: int
 ) -> None:

@@ -27,7 +27,7 @@ def count_steps(queue: QueueDriver, query: Callable[[], object]) -> int:
     return next(steps)
 
 
-@pytest.mark.thorough
+@pytest.mark.lengthy
 @pytest.mark.parametrize(("max_rows", "max_scans"), [(1, 64), (5, 64), (5, 1), (5_000, 64)])
 def test_pages_contain_each_match_once_for_every_combination_of_filters(
     queue: QueueDriver, monkeypatch: pytest.MonkeyPatch, max_rows: int, max_scans: int
