@@ -1,20 +1,29 @@
-# Runs the default tests on each system, and every check that a change must pass on Linux. See CONTRIBUTING.md.
+# For each change, runs the default tests on each system, and the gate on Linux. Weekly and on demand, runs the remaining
+# checks instead. See CONTRIBUTING.md.
 name: Tests
 
 on:
   push:
     branches: [main]
   pull_request:
+  schedule:
+    - cron: "17 3 * * 1"
+  workflow_dispatch:
+    inputs:
+      steps:
+        description: Steps of .ci/run --release, separated by spaces (default is all)
+        type: string
 
 permissions:
   contents: read
 
 concurrency:
-  group: tests-${{ github.ref }}
+  group: tests-${{ github.event_name }}-${{ github.ref }}
   cancel-in-progress: true
 
 jobs:
   platforms:
+    if: github.event_name == 'push' || github.event_name == 'pull_request'
     runs-on: ${{ matrix.system }}
     strategy:
       fail-fast: false
@@ -36,7 +45,7 @@ jobs:
     container:
       image: python:3.15-bookworm
       options: --init --shm-size 1g
-    timeout-minutes: 90
+    timeout-minutes: 240
     steps:
       - uses: actions/checkout@v7
         with:
@@ -50,4 +59,10 @@ jobs:
       - uses: mamba-org/setup-micromamba@v3 # .ci/run installs Pythons for an ordinary user and for Windows with it.
         with:
           init-shell: none
-      - run: .ci/run
+      - if: github.event_name == 'push' || github.event_name == 'pull_request'
+        run: .ci/run
+        timeout-minutes: 60
+      - if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+        run: .ci/run --release $STEPS
+        env:
+          STEPS: ${{ inputs.steps }}
