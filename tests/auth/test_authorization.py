@@ -198,6 +198,15 @@ def test_node_rejects_secrets_file_without_peer_account(secrets_file: Path, capf
     assert "watch" in AccountsFile(secrets_file)().by_name["nodes"].rights, "who only calls needs no peer"
 
 
+def test_changed_file_does_not_replace_secrets_from_the_environment(
+    secrets_file: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv(accounts.SECRETS_ENV_VAR, json.dumps(ACCOUNTS))
+    accounts_file = AccountsFile(secrets_file)
+    rotate_account_secret(secrets_file, "reports", ["client"], only_new=False)
+    assert accounts_file().by_name.keys() == ACCOUNTS.keys()
+
+
 def test_secret_added_during_initial_load_is_picked_up(secrets_file: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     def read_just_before_a_change(path: Path) -> AccountAuthenticator:
         monkeypatch.undo()

@@ -132,6 +132,15 @@ def test_number_of_queues_with_settings_is_bounded(queue: QueueDriver, monkeypat
     assert not queue.set_queue(queue="a", paused=False)["paused"]
 
 
+def test_queue_that_a_job_only_passed_through_does_not_count_towards_the_limit(queue: QueueDriver) -> None:
+    queue.set_cluster(max_queues=2)
+    job = queue.submit()
+    for name in ("passed", "default"):
+        queue.update(job, queue=name)
+        assert queue.get(job)["queue"] == name
+    assert queue.submit(queue="second")
+
+
 def test_queue_reset_to_defaults_does_not_count_towards_settings_limit(
     queue: QueueDriver, monkeypatch: pytest.MonkeyPatch
 ) -> None:
