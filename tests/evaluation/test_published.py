@@ -72,10 +72,16 @@ def test_scenarios_have_the_cluster_of_the_readme_command():
         ("darwin", "workers", "it requires Linux"),
     ],
 )
-def test_step_that_cannot_run_is_skipped_in_one_line(measure, monkeypatch, tmp_path, capsys, platform, name, reason):
+def test_step_that_cannot_run_is_rejected_if_named_and_otherwise_skipped(
+    measure, monkeypatch, tmp_path, capsys, platform, name, reason
+):
     monkeypatch.setattr(cli, "sys", SimpleNamespace(platform=platform, stderr=sys.stderr))
     monkeypatch.setattr(BenchmarkedSystem, "find_missing_dependencies", lambda: ["a-server"])
-    assert main(["all", name, "host", "--out", "."]) == 0
+    monkeypatch.setattr(cli, "STEPS", {each: cli.STEPS[each] for each in (name, "host")})
+    assert main(["all", "host", name, "--out", "."]) == 1
+    assert f"cannot measure {name}: {reason}" in capsys.readouterr().err
+    assert list_names(tmp_path) == []
+    assert main(["all", "--out", "."]) == 0
     [line] = (each for each in capsys.readouterr().err.splitlines() if name in each)
     assert line.startswith(f"all: skipping {name}: {reason}")
     assert list_names(tmp_path) == ["host.csv"]

@@ -1,7 +1,8 @@
 """Measure the tables of the README and the performance page.
 
 Each step prints its table and writes a CSV file, which records the release that was measured. A step is skipped if it
-compares Glassraft with a system that is not installed. The exit status is 1 if a step failed.
+compares Glassraft with a system that is not installed; naming such a step is an error. The exit status is 1 after
+an error, such as a failed step.
 """
 
 import argparse
@@ -122,10 +123,13 @@ def add_options(parser: argparse.ArgumentParser) -> None:
 def run_from_cli(options: argparse.Namespace) -> int:
     names = []
     for name in options.steps or STEPS:
-        if reason := find_reason_to_skip(name):
-            print(f"all: skipping {name}: {reason}", file=sys.stderr)
-        else:
+        reason = find_reason_to_skip(name)
+        if reason is None:
             names.append(name)
+        elif options.steps:
+            raise GlassraftError(f"cannot measure {name}: {reason}")
+        else:
+            print(f"all: skipping {name}: {reason}", file=sys.stderr)
     options.out.mkdir(parents=True, exist_ok=True)
     cli_options.check_writable(*(options.out / STEPS[name].csv_name for name in names))
     failed = []
