@@ -57,7 +57,7 @@ class Table(NamedTuple):
     heading: str
     """The heading of the first column."""
     repetition: str = ""
-    """What each of a cell's values comes from, such as "round", or "" if the table does not count them."""
+    """The source of each of a cell's values, such as "round", or "" if the table does not count them."""
     needs_linux: bool = False
     systems: Sequence[type[BenchmarkedSystem]] = ()
 
