@@ -5,7 +5,7 @@ import pytest
 from tests.site.visitor import PAUSED_PLAYGROUND
 from tests.support.firefox import launch_firefox, wait_for
 
-pytestmark = pytest.mark.thorough
+pytestmark = pytest.mark.lengthy
 
 IS_PAINTED = """[...document.querySelectorAll("#surface canvas")].some(
   (canvas) => canvas.getContext("2d").getImageData(0, 0, canvas.width, canvas.height).data.some(Boolean))"""
