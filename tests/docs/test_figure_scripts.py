@@ -37,7 +37,7 @@ def test_script_writes_only_to_its_output_directory(
     files, replacements = SCRIPTS[name]
     for function, replacement in replacements.items():
         monkeypatch.setattr(script, function, replacement)
-    monkeypatch.setattr("glassraft.gui.export.typeface.FONT_DIRECTORIES", ())  # The scripts assign to it.
+    monkeypatch.setattr("glassraft.gui.drawing.typeface.FONT_DIRECTORIES", ())  # The scripts assign to it.
     monkeypatch.chdir(tmp_path)
     modified = {file: file.stat().st_mtime_ns for each in files for file in (ROOT / "docs").rglob(each)}
     assert len(modified) == len(files)

@@ -16,9 +16,9 @@ import pytest
 
 from glassraft.explanation_types import Answer, Condition
 from glassraft.gui.controllers.base import ClusterOperation, NetworkLink, NodeOperation
+from glassraft.gui.drawing import typeface
 from glassraft.gui.event_sources.base import EventSource
 from glassraft.gui.event_sources.live_cluster import LiveClusterEventSource
-from glassraft.gui.export import typeface
 from glassraft.gui.windows.main import MainWindow
 from tests.gui.drivers import WindowDriver
 from tests.gui.event_streams import MEMBERS, FakeClusterSource
@@ -120,10 +120,19 @@ def fake_controls(tmp_path: Path) -> FakeControls:
 
 @pytest.fixture
 def png_fonts(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
-    """Make the PNG exporter use the DejaVu fonts that come with matplotlib instead of the installed fonts."""
+    """Draw text in the DejaVu fonts that come with matplotlib instead of the installed fonts."""
     monkeypatch.setattr(typeface, "FONT_DIRECTORIES", [pytest.importorskip("matplotlib").get_data_path()])
     forget_fonts()
     yield
+    forget_fonts()
+
+
+@pytest.fixture
+def font_directory(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Iterator[Path]:
+    """Yield an empty directory, which is the only one that is searched for fonts."""
+    monkeypatch.setattr(typeface, "FONT_DIRECTORIES", [tmp_path])
+    forget_fonts()
+    yield tmp_path
     forget_fonts()
 
 

@@ -11,10 +11,10 @@ from collections.abc import Sequence
 import matplotlib as mpl
 
 from glassraft.evaluation.harness.cli_options import add_out_option
+from glassraft.gui.drawing import typeface
 from glassraft.gui.drawing.layout import Box, simplify_layout
 from glassraft.gui.drawing.shapes import Circle, DisplayList, Text, TextWidthFunction
 from glassraft.gui.drawing.theme import LIGHT_THEME
-from glassraft.gui.export import typeface
 from glassraft.gui.export.screenshot import write_image
 from glassraft.gui.view_state import LEGEND_PARTS
 from tests.gui.simulated_viewing import watch_submission

@@ -14,9 +14,9 @@ import matplotlib as mpl
 from PIL import Image
 
 from glassraft.evaluation.harness.cli_options import add_out_option
+from glassraft.gui.drawing import typeface
 from glassraft.gui.drawing.layout import simplify_layout
 from glassraft.gui.drawing.theme import LIGHT_THEME
-from glassraft.gui.export import typeface
 from glassraft.gui.view_state import LEGEND_PARTS
 from tests.gui.frame_renderer import measure_text, render_panel
 from tests.gui.recordings import kill_at_one_copy_and_at_three, record

@@ -14,7 +14,7 @@ from typing import Any, Literal
 
 import pytest
 
-from glassraft.gui.drawing.shapes import Point
+from glassraft.gui.drawing.shapes import Point, Text, text_after_truncation
 from glassraft.gui.surface import KeyPressed, PointerMoved, PointerPressed, PointerReleased
 from tests.support.recording_surface import MAX_WAIT_S, ManualClock, RecordingSurface
 
@@ -141,8 +141,10 @@ class TkScreen:
         self.wait_until(lambda: self.surface.size == (width, height))
 
     def texts(self, panel: str) -> list[str]:
-        painted = self.surface.painters[panel]._painted.values()
-        return [each.options["text"] for each in painted if each.kind == "text"]
+        shapes = [each.shape for each in self.surface.painters[panel]._painted.values()]
+        return [
+            text_after_truncation(each, self.surface.measure_text_width) for each in shapes if isinstance(each, Text)
+        ]
 
     def menu_items(self) -> dict[str, bool]:
         """Return the labels in the open menu, and whether each item is enabled."""

@@ -213,14 +213,12 @@ def test_rules_seen_during_free_play_are_recorded(window, screen, progress):
 
 
 @on_tk
+@pytest.mark.usefixtures("png_fonts")
 def test_large_text_and_dark_theme_can_be_combined(window):
-    from glassraft.gui.tk.fonts import _has_only_bitmap_fonts  # This module must load without Tk.
-
     small = window.surface.fonts.measure_text_width("Learn", "title")
     window.activate_element(("large",))
     assert window.surface.scale == 1.5 * window.surface.fonts._scale / window.theme.zoom
-    if not _has_only_bitmap_fonts(window.surface.root):  # Widths are in logical pixels.
-        assert window.surface.fonts.measure_text_width("Learn", "title") == pytest.approx(small, rel=0.1)
+    assert window.surface.fonts.measure_text_width("Learn", "title") == pytest.approx(small, rel=0.1)
     window.toggle_theme()
     assert window.theme == replace(DARK_THEME, zoom=PROJECTOR_ZOOM_FACTOR)
 

@@ -7,10 +7,11 @@ from unittest.mock import Mock
 
 import pytest
 
+from glassraft.gui.drawing.shapes import DisplayList, Text
 from tests.support.requirements import import_tkinter_or_skip
 from tests.support.scripts import ROOT
 
-import_tkinter_or_skip()
+tkinter = import_tkinter_or_skip()
 
 from glassraft.gui.tk import canvas, fonts  # noqa: E402
 
@@ -19,6 +20,8 @@ pytestmark = pytest.mark.thorough
 MEASURING_SCRIPT = """
 from glassraft.gui.tk import canvas, fonts
 first, second = canvas.create_root_window(), canvas.create_root_window()
+if fonts._has_only_bitmap_fonts(second):
+    raise SystemExit
 scale = canvas.display_scale(second)
 print(scale, fonts.WindowFonts(second, scale).measure_text_width("n1 is the leader", "title"))
 """
@@ -44,7 +47,7 @@ def test_text_and_layout_follow_the_resolution_of_xft(display, tmp_path, variabl
         settings.write_text(template.format(dpi=dpi))
         command = [sys.executable, "-c", MEASURING_SCRIPT]
         result = subprocess.run(command, cwd=ROOT, env=environment, capture_output=True, text=True, check=True)
-        if fonts.BITMAP_FONTS_WARNING in result.stderr:
+        if not result.stdout:
             pytest.skip("this Tk was built without Xft")
         scale, width = map(float, result.stdout.split())
         assert scale == dpi / 96
@@ -76,7 +79,8 @@ def test_scale_is_one_if_tk_discards_the_pixel_size_of_fonts(display, monkeypatc
 
 
 @pytest.mark.parametrize(("is_bitmap", "expected"), [(True, "ä -> \\u2211"), (False, "ä → ∑")])
-def test_only_bitmap_fonts_cause_replacements_and_one_warning(display, monkeypatch, capsys, is_bitmap, expected):
+@pytest.mark.usefixtures("font_directory")
+def test_host_without_a_font_gets_one_warning_if_tk_lacks_xft(display, monkeypatch, capsys, is_bitmap, expected):
     monkeypatch.setenv("DISPLAY", display)
     monkeypatch.setattr(fonts, "_has_only_bitmap_fonts", lambda root: is_bitmap)
     fonts._warn_once_about_bitmap_fonts.cache_clear()
@@ -86,4 +90,58 @@ def test_only_bitmap_fonts_cause_replacements_and_one_warning(display, monkeypat
         assert fonts.WindowFonts(root, 1.0).replace_missing_characters("ä → ∑") == expected
     finally:
         root.destroy()
-    assert capsys.readouterr().err.count("conda install") == is_bitmap
+    assert capsys.readouterr().err.count("fonts-dejavu-core") == is_bitmap
+
+
+@pytest.fixture
+def create_painter(display, monkeypatch, png_fonts):
+    """Yield a function that returns a painter on a Tk that has, or lacks, scalable fonts."""
+    monkeypatch.setenv("DISPLAY", display)
+    fonts._warn_once_about_bitmap_fonts.cache_clear()
+    root = canvas.create_root_window()
+
+    def create(*, is_bitmap=True, scale=1.0):
+        monkeypatch.setattr(fonts, "_has_only_bitmap_fonts", lambda root: is_bitmap)
+        fonts.prepare_fonts(root)
+        window_fonts = fonts.WindowFonts(root, scale)
+        return canvas.CanvasPainter(tkinter.Canvas(root), window_fonts, canvas.ImageCache(root), scale, "#FFFFFF")
+
+    yield create
+    root.destroy()
+
+
+def paint_text(painter, text, **options):
+    painter.paint(DisplayList((Text("text", 100, 50, text, "#000000", **options),)))
+    return painter._painted["text"]
+
+
+@pytest.mark.parametrize(("is_bitmap", "kind"), [(True, "image"), (False, "text")])
+def test_text_is_an_image_only_if_tk_lacks_scalable_fonts(create_painter, capsys, is_bitmap, kind):
+    assert paint_text(create_painter(is_bitmap=is_bitmap), "leader").kind == kind
+    assert capsys.readouterr().err == ""
+
+
+@pytest.mark.parametrize("scale", [1.0, 2.0])
+def test_text_image_is_anchored_truncated_and_scaled(create_painter, scale):
+    painter = create_painter(scale=scale)
+    item = paint_text(painter, "H" * 50, anchor="e", max_width=80).item
+    left, top, right, bottom = (value / scale for value in painter.canvas.bbox(item))
+    assert 20 <= left < 32
+    assert right == pytest.approx(100, abs=2)
+    assert (top + bottom) / 2 == pytest.approx(50, abs=1)
+
+
+@pytest.mark.parametrize("text", ["", " ", "W" * 5000], ids=["empty", "blank", "very long"])
+def test_text_image_has_a_size_that_the_x_server_accepts(create_painter, text):
+    assert 0 < paint_text(create_painter(), text).options["image"].width() <= canvas.MAX_TEXT_IMAGE_WIDTH_PX
+
+
+def test_changing_text_evicts_only_old_text_images(create_painter, monkeypatch):
+    monkeypatch.setattr(canvas, "MAX_CACHED_TEXT_IMAGES", 5)
+    painter = create_painter()
+    count = len(painter.canvas.image_names())
+    label = paint_text(painter, "label").options["image"]
+    for tick in range(20):
+        paint_text(painter, str(tick))
+        assert paint_text(painter, "label").options["image"] is label
+    assert len(painter.canvas.image_names()) == count + 5

@@ -252,13 +252,14 @@ def assert_texts_fit(driver: WindowDriver, panel: str) -> None:
     width, height = canvas.winfo_width(), canvas.winfo_height()
     boxes = []
     for key, painted in painter._painted.items():
-        if painted.kind == "text" and painted.options["text"] and not key.startswith("m "):
+        if isinstance(painted.shape, Text) and painted.shape.text and not key.startswith("m "):
             box = canvas.bbox(painted.item)
             assert box[0] >= 0, (panel, key)
             assert box[1] >= 0, (panel, key)
             assert box[2] <= width + 1, (panel, key)
             assert box[3] <= height + 1, (panel, key)
-            boxes.append((key, (box[0] + 2, box[1] + 3, box[2] - 2, box[3] - 3)))
+            x, y = (2, 3) if painted.kind == "text" else (0, 0)  # An image has no space around its letters.
+            boxes.append((key, (box[0] + x, box[1] + y, box[2] - x, box[3] - y)))
     for index, (key, one) in enumerate(boxes):
         for other_key, other in boxes[index + 1 :]:
             apart = one[2] <= other[0] or other[2] <= one[0] or one[3] <= other[1] or other[3] <= one[1]
@@ -317,6 +318,7 @@ class CoreFont(tkinter.font.Font):
         return 6 * len(text.encode("latin-1", "backslashreplace"))
 
 
+@pytest.mark.usefixtures("font_directory")
 def test_characters_missing_from_font_fall_back_to_ascii(display: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("DISPLAY", display)
     monkeypatch.setattr(tkinter.font, "Font", CoreFont)

@@ -2,17 +2,23 @@
 
 Tk does not anti-alias its own shapes on X11 and Windows. This module blends edge pixels with a known background
 colour, so every pixel is either opaque or fully transparent. Tk copies such images quickly, whereas partial
-transparency would cost a round trip per image. All lengths are in screen pixels.
+transparency costs a round trip per image. Only text pays that price, as a `Mask`, because its background is unknown.
+All lengths are in screen pixels.
 """
 
 import math
 import struct
 import zlib
-from collections.abc import Callable, Sequence
+from collections import defaultdict
+from collections.abc import Callable, Iterator, Sequence
 from functools import cache
+from typing import NamedTuple
 
 Point = tuple[float, float]
 Colour = tuple[int, int, int]
+
+_PNG_INDEXED = 3
+_PNG_RGBA = 6
 
 
 class Raster:
@@ -47,14 +53,39 @@ class Raster:
             self._pixels[top + y][left * 4 : left * 4 + len(row)] = row
 
     def to_png(self) -> bytes:
-        raw = b"".join(b"\0" + row for row in self._pixels)
-        header = struct.pack(">IIBBBBB", self.width, self.height, 8, 6, 0, 0, 0)
-        return (
-            b"\x89PNG\r\n\x1a\n"
-            + _encode_png_chunk(b"IHDR", header)
-            + _encode_png_chunk(b"IDAT", zlib.compress(raw, 1))
-            + _encode_png_chunk(b"IEND", b"")
-        )
+        return _encode_png(self.width, self._pixels, _PNG_RGBA)
+
+
+class Mask(NamedTuple):
+    """Rows of opacities from 0 to 255, and the offset of their top-left corner from an origin. It is never empty."""
+
+    rows: Sequence[bytes]
+    left: int
+    top: int
+
+    def paint(self, raster: Raster, x: int, y: int, colour: Colour) -> None:
+        """Mix a colour into `raster`, with the mask's origin at (`x`, `y`)."""
+        for row_y, row in enumerate(self.rows, y + self.top):
+            for column, opacity in enumerate(row, x + self.left):
+                if opacity:
+                    raster.blend_pixel(column, row_y, colour, opacity / 255)
+
+    def to_png(self, colour: Colour) -> bytes:
+        """Return a partly transparent image in one colour."""
+        palette = _encode_png_chunk(b"PLTE", bytes(colour) * 256) + _encode_png_chunk(b"tRNS", bytes(range(256)))
+        return _encode_png(len(self.rows[0]), self.rows, _PNG_INDEXED, palette)
+
+
+def _encode_png(width: int, rows: Sequence[bytes | bytearray], colour_type: int, palette: bytes = b"") -> bytes:
+    raw = b"".join(b"\0" + row for row in rows)
+    header = struct.pack(">IIBBBBB", width, len(rows), 8, colour_type, 0, 0, 0)
+    return (
+        b"\x89PNG\r\n\x1a\n"
+        + _encode_png_chunk(b"IHDR", header)
+        + palette
+        + _encode_png_chunk(b"IDAT", zlib.compress(raw, 1))
+        + _encode_png_chunk(b"IEND", b"")
+    )
 
 
 def _encode_png_chunk(name: bytes, data: bytes) -> bytes:
@@ -218,43 +249,56 @@ _SCAN_LINES_PER_PIXEL = 5
 
 def fill_contours(raster: Raster, contours: Sequence[Sequence[Point]], colour: Colour) -> None:
     """Fill closed contours by the non-zero winding rule: a nested contour that winds the other way is a hole."""
-    edges = []
-    for corners in contours:
-        pairs = zip(corners, (*corners[1:], corners[0]), strict=True)
-        edges += [(x0, y0, x1, y1) for (x0, y0), (x1, y1) in pairs if y0 != y1]
-    if not edges:
-        return
-    heights = [y for edge in edges for y in (edge[1], edge[3])]
-    for y in range(max(0, math.floor(min(heights))), min(raster.height, math.ceil(max(heights)))):
-        near = [edge for edge in edges if min(edge[1], edge[3]) < y + 1 and max(edge[1], edge[3]) > y]
-        changes: dict[int, float] = {}
-        for line in range(_SCAN_LINES_PER_PIXEL):
-            _add_scan_line_coverage(near, y + (line + 0.5) / _SCAN_LINES_PER_PIXEL, raster.width, changes)
+    for y, x0, x1, coverage in find_covered_spans(contours, raster.width, raster.height):
+        if coverage > 0.996:
+            raster.fill_span(x0, x1, y, colour)
+        else:
+            for x in range(x0, x1):
+                raster.blend_pixel(x, y, colour, coverage)
+
+
+def find_covered_spans(
+    contours: Sequence[Sequence[Point]], width: int, height: int
+) -> Iterator[tuple[int, int, int, float]]:
+    """Yield (y, first x, x after the last, covered fraction) for each run of pixels that contours cover equally."""
+    changes_by_row: defaultdict[int, dict[int, float]] = defaultdict(dict)
+    for line, crossings in _find_scan_line_crossings(contours, height).items():
+        _add_scan_line_coverage(crossings, width, changes_by_row[line // _SCAN_LINES_PER_PIXEL])
+    for y, changes in changes_by_row.items():
         coverage, span_start = 0.0, 0
         for x in sorted(changes):
-            if coverage > 0.996:
-                raster.fill_span(span_start, x, y, colour)
-            elif coverage > 0.004:
-                for column in range(span_start, x):
-                    raster.blend_pixel(column, y, colour, coverage)
+            if coverage > 0.004:
+                yield y, span_start, x, coverage
             coverage, span_start = coverage + changes[x], x
 
 
-def _add_scan_line_coverage(
-    edges: Sequence[tuple[float, float, float, float]], y: float, width: int, changes: dict[int, float]
-) -> None:
-    """Add to `changes`, by pixel column, how the filled fraction rises or falls where the line `y` crosses `edges`."""
-    crossings = sorted(
-        (x0 + (y - y0) * (x1 - x0) / (y1 - y0), 1 if y0 < y1 else -1)
-        for x0, y0, x1, y1 in edges
-        if min(y0, y1) <= y < max(y0, y1)
-    )
+def _find_scan_line_crossings(contours: Sequence[Sequence[Point]], height: int) -> dict[int, list[tuple[float, int]]]:
+    """Return, by scan line, the x of each edge that crosses it, with 1 if the edge runs down and -1 if it runs up."""
+    crossings: defaultdict[int, list[tuple[float, int]]] = defaultdict(list)
+    line_count = height * _SCAN_LINES_PER_PIXEL
+    for corners in contours:
+        x0, y0 = corners[-1]
+        line0 = math.ceil(y0 * _SCAN_LINES_PER_PIXEL - 0.5)
+        for x1, y1 in corners:
+            line1 = math.ceil(y1 * _SCAN_LINES_PER_PIXEL - 0.5)
+            if line0 != line1:
+                first, end, direction = (line0, line1, 1) if line0 < line1 else (line1, line0, -1)
+                slope = (x1 - x0) / (y1 - y0)
+                for line in range(max(first, 0), min(end, line_count)):
+                    crossings[line].append((x0 + ((line + 0.5) / _SCAN_LINES_PER_PIXEL - y0) * slope, direction))
+            x0, y0, line0 = x1, y1, line1
+    return crossings
+
+
+def _add_scan_line_coverage(crossings: Sequence[tuple[float, int]], width: int, changes: dict[int, float]) -> None:
+    """Add to `changes`, by pixel column, how the filled fraction rises or falls at the crossings of one scan line."""
     winding = 0
-    for x, direction in crossings:
+    for x, direction in sorted(crossings):
         previous, winding = winding, winding + direction
         if not previous or not winding:  # An outer edge covers only part of its pixel.
             weight = 1 / _SCAN_LINES_PER_PIXEL if winding else -1 / _SCAN_LINES_PER_PIXEL
-            x = min(max(x, 0.0), float(width))
+            if not 0 <= x <= width:
+                x = 0 if x < 0 else width
             pixel = int(x)
             changes[pixel] = changes.get(pixel, 0.0) + weight * (pixel + 1 - x)
             changes[pixel + 1] = changes.get(pixel + 1, 0.0) + weight * (x - pixel)

@@ -1,22 +1,20 @@
 """Software rendering of the window's shapes to a PNG image. It needs an installed TrueType font, but no display."""
 
+import sys
 from collections.abc import Sequence
-from typing import Final
 
+from glassraft.errors import GlassraftError
 from glassraft.gui.drawing.layout import Box
 from glassraft.gui.drawing.raster import Raster, fill_contours, parse_rgb
 from glassraft.gui.drawing.shapes import DisplayList, Text, text_after_truncation
 from glassraft.gui.drawing.shapes_to_polygons import shape_to_filled_outlines
 from glassraft.gui.drawing.theme import FONTS
-from glassraft.gui.export.typeface import Typeface, load_typeface
-
-_BOLD_WEIGHTS: Final = frozenset(("semibold", "bold"))
+from glassraft.gui.drawing.typesetting import Typesetter, find_typesetter
 
 
 def measure_text(text: str, font: str) -> float:
     """Return a string's width in logical pixels. Raise `GlassraftError` if no usable font is installed."""
-    face = _typeface_for_font(font)
-    return sum(face.advance_width(character) for character in text) * FONTS[font].size
+    return _require_typesetter(font).measure(text)
 
 
 def render_png(size: tuple[int, int], background: str, panels: Sequence[tuple[Box, DisplayList]]) -> bytes:
@@ -40,19 +38,14 @@ def _make_solid_colour_raster(width: int, height: int, colour: str) -> Raster:
     return raster
 
 
-def _typeface_for_font(font: str) -> Typeface:
-    return load_typeface(FONTS[font].family, FONTS[font].weight in _BOLD_WEIGHTS)
+def _require_typesetter(font: str) -> Typesetter:
+    typesetter = find_typesetter(FONTS[font])
+    if typesetter is None:
+        remedy = "apt install fonts-dejavu-core" if sys.platform == "linux" else "install DejaVu Sans"
+        raise GlassraftError(f"no font was found for PNG export: {remedy}, or export an SVG, which needs no font")
+    return typesetter
 
 
 def _draw_text(raster: Raster, shape: Text) -> None:
-    face, size, colour = _typeface_for_font(shape.font), FONTS[shape.font].size, parse_rgb(shape.colour)
-    text = text_after_truncation(shape, measure_text)
-    width = measure_text(text, shape.font)
-    x = shape.x - {"w": 0.0, "e": width}.get(shape.anchor, width / 2)
-    y = round(shape.y + size * (face.ascent - face.descent) / 2)
-    for character in text:
-        contours = [
-            [(x + size * cx, y + size * cy) for cx, cy in contour] for contour in face.character_outline(character)
-        ]
-        fill_contours(raster, contours, colour)
-        x += face.advance_width(character) * size
+    mask = _require_typesetter(shape.font).draw(text_after_truncation(shape, measure_text), shape.anchor)
+    mask.paint(raster, round(shape.x), round(shape.y), parse_rgb(shape.colour))

@@ -1,29 +1,27 @@
 """The fonts of a Tk window.
 
 On Windows and macOS, Tk draws a font at the size that it is asked for. On X11 it either uses Xft, which scales fonts
-by a resolution of its own, or was built without Xft and has only the X server's bitmap fonts.
+by a resolution of its own, or was built without Xft and has only the X server's bitmap fonts. In that case the
+panels' text is drawn by `drawing/typesetting.py`, and only menus, tooltips and dialogs use the bitmap fonts.
 """
+
+__lazy_modules__ = ["glassraft.gui.drawing.typesetting"]  # Only a Tk without Xft loads it, when a window opens.
 
 import ctypes
 import math
 import sys
 import tkinter
 import tkinter.font
-from collections.abc import Mapping
 from functools import cache
 from typing import Final, Literal
 
+from glassraft.gui.drawing.missing_characters import spell_in_ascii
 from glassraft.gui.drawing.theme import FALLBACK_FONTS, FONT_FAMILIES, FONTS, Font
-
-ASCII_FALLBACK_BY_CHARACTER: Final[Mapping[str, str]] = {
-    "…": "...", "“": '"', "„": '"', "”": '"', "•": "*", "≥": ">=", "€": "EUR",
-    "←": "<-", "→": "->", "↑": "Up", "↓": "Down", "◀": "<", "▶": ">", "▾": "v",
-}  # fmt: skip
-"""ASCII replacements for the characters in the interface that are not in Latin-1."""
+from glassraft.gui.drawing.typesetting import Typesetter, find_typesetter
 
 BITMAP_FONTS_WARNING: Final = (
-    "this Python's Tk has no scalable fonts, so the window's text is small; use your system's Python, "
-    'or with conda run: conda install -c conda-forge "tk=*=xft_*"'
+    "no TrueType font was found, so the window's text is small; "
+    "run `apt install fonts-dejavu-core`, or copy a .ttf file to ~/.local/share/fonts"
 )
 
 PLAUSIBLE_DPI: Final = (48, 480)
@@ -35,7 +33,8 @@ _FC_MATCH_PATTERN: Final = 0
 def prepare_fonts(root: tkinter.Misc) -> None:
     """Make text scale with the layout, or print a warning if it cannot."""
     if _has_only_bitmap_fonts(root):
-        _warn_once_about_bitmap_fonts()
+        if find_typesetter(FONTS["body"]) is None:
+            _warn_once_about_bitmap_fonts()
     elif _uses_xft(root):
         _adopt_xft_resolution(root)
 
@@ -92,13 +91,17 @@ def _read_xft_dpi(screen: str) -> float:
 
 
 class WindowFonts:
-    """The Tk fonts of a window, with cached text measurement."""
+    """The fonts of a window, with cached text measurement."""
 
     def __init__(self, root: tkinter.Misc, scale: float) -> None:
         self._scale = scale
         installed = set(tkinter.font.families(root))
         self.fonts = {name: _create_font(root, font, scale, installed) for name, font in FONTS.items()}
         self._is_limited_to_latin_1 = _has_only_bitmap_fonts(root)
+        self.typesetters: dict[str, Typesetter] = {}
+        """What draws the panels' text in place of `fonts`. Empty if Tk has scalable fonts, or the host has none."""
+        if self._is_limited_to_latin_1:
+            self.typesetters = {name: found for name, font in FONTS.items() if (found := find_typesetter(font, scale))}
         self._widths: dict[tuple[str, str], float] = {}
 
     def measure_text_width(self, text: str, font: str) -> float:
@@ -108,15 +111,19 @@ class WindowFonts:
         if width is None:
             if len(self._widths) > 8000:
                 self._widths.clear()
-            width = self._widths[key] = self.fonts[font].measure(self.replace_missing_characters(text)) / self._scale
+            width = self._widths[key] = self._measure_pixels(text, font) / self._scale
         return width
+
+    def _measure_pixels(self, text: str, font: str) -> float:
+        if typesetter := self.typesetters.get(font):
+            return typesetter.measure(text)
+        return self.fonts[font].measure(self.replace_missing_characters(text))
 
     def replace_missing_characters(self, text: str) -> str:
         """Replace or escape the characters for which a bitmap font may have a wrong symbol."""
         if not self._is_limited_to_latin_1:
             return text
-        plain = "".join(ASCII_FALLBACK_BY_CHARACTER.get(character, character) for character in text)
-        return plain.encode("latin-1", "backslashreplace").decode("latin-1")
+        return "".join(character if character <= "\xff" else spell_in_ascii(character) for character in text)
 
 
 def _create_font(root: tkinter.Misc, font: Font, scale: float, installed: set[str]) -> tkinter.font.Font:

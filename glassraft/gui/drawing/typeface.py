@@ -1,14 +1,15 @@
-"""A minimal TrueType reader that provides character widths and outlines, to draw text without a display.
+"""A minimal TrueType reader that provides character widths and outlines, to draw text without Tk's fonts.
 
 It reads the tables cmap (characters to glyphs), hmtx (widths), and loca and glyf (outlines). Fonts with CFF
 outlines are not supported.
 """
 
 import os
+import string
 import struct
-import sys
+from bisect import bisect_left
 from collections.abc import Iterator, Mapping, Sequence
-from functools import cache
+from functools import cache, lru_cache
 from pathlib import Path
 from typing import Any, Final
 
@@ -46,12 +47,16 @@ FONT_FILES: Final[Mapping[tuple[str, bool], Sequence[str]]] = {
 """Candidate font files for each (family, is_bold), in order of preference. The first one found is used."""
 
 LINE_SEGMENTS_PER_BEZIER: Final = 4
+MAX_CACHED_OUTLINES: Final = 500
+
+_ERRORS_OF_DAMAGED_FONTS: Final = (struct.error, LookupError, ValueError, ZeroDivisionError, RecursionError)
 
 
 class Typeface:
     """A parsed TrueType font. Lengths are fractions of the font size, and y points down from the baseline.
 
-    The constructor raises `UnreadableFontError` if the data is not a supported font.
+    The constructor raises `UnreadableFontError` if the data is not a supported font. Characters are read on demand,
+    and one whose data is damaged counts as missing or blank.
     """
 
     def __init__(self, data: bytes) -> None:
@@ -59,7 +64,9 @@ class Typeface:
         try:
             start = self._unpack_struct_at(">I", 12)[0] if data.startswith(b"ttcf") else 0
             count = self._unpack_struct_at(">H", start + 4)[0]
-            rows = (self._unpack_struct_at(">4sIII", start + 12 + 16 * i) for i in range(count))
+            rows = [self._unpack_struct_at(">4sIII", start + 12 + 16 * i) for i in range(count)]
+            if any(offset + length > len(data) for _, _, offset, length in rows):
+                raise UnreadableFontError("the font is truncated")
             self._table_offsets = {name: offset for name, _, offset, _ in rows}
             self._units_per_em = self._unpack_struct_at(">H", self._table_offsets[b"head"] + 18)[0]
             self._has_long_offsets = self._unpack_struct_at(">h", self._table_offsets[b"head"] + 50)[0]
@@ -68,59 +75,72 @@ class Typeface:
             )
             self.descent = -descent
             self._width_count = self._unpack_struct_at(">H", self._table_offsets[b"hhea"] + 34)[0]
-            self._glyph_ids = dict(self._read_cmap())
-            self._glyph_offset(0)
-        except (struct.error, KeyError, ZeroDivisionError) as error:
+            self._cmap_format, self._cmap, self._range_ends = self._find_cmap()
+            self._read_glyph_contours(self._find_glyph("x"))
+            self.advance_width("x")
+        except _ERRORS_OF_DAMAGED_FONTS as error:
             raise UnreadableFontError(f"not a TrueType font ({error})") from error
-        self._outline_cache: dict[str, Sequence[Sequence[Point]]] = {}
+        self.character_outline = lru_cache(MAX_CACHED_OUTLINES)(self._read_character_outline)
+
+    def has_character(self, character: str) -> bool:
+        return self._find_glyph(character) != 0
 
     def advance_width(self, character: str) -> float:
         """Return the horizontal distance from a character's origin to that of the next character."""
-        index = min(self._glyph_ids.get(ord(character), 0), self._width_count - 1)
-        return float(self._unpack_struct_at(">H", self._table_offsets[b"hmtx"] + 4 * index)[0] / self._units_per_em)
+        offset = self._table_offsets[b"hmtx"] + 4 * min(self._find_glyph(character), self._width_count - 1)
+        return float(int.from_bytes(self._data[offset : offset + 2]) / self._units_per_em)
 
-    def character_outline(self, character: str) -> Sequence[Sequence[Point]]:
+    def _read_character_outline(self, character: str) -> Sequence[Sequence[Point]]:
         """Return a character's closed contours, or those of the missing-character glyph if the font lacks it."""
-        cached = self._outline_cache.get(character)
-        if cached is None:
-            contours = self._read_glyph_contours(self._glyph_ids.get(ord(character), 0))
-            cached = [[(x / self._units_per_em, -y / self._units_per_em) for x, y in contour] for contour in contours]
-            self._outline_cache[character] = cached
-        return cached
+        try:
+            contours = self._read_glyph_contours(self._find_glyph(character))
+        except _ERRORS_OF_DAMAGED_FONTS:
+            return []
+        units = self._units_per_em
+        return [[(x / units, -y / units) for x, y in contour] for contour in contours if contour]
 
     def _unpack_struct_at(self, fmt: str, offset: int) -> tuple[Any, ...]:
         return struct.unpack_from(fmt, self._data, offset)
 
-    def _read_cmap(self) -> Iterator[tuple[int, int]]:
-        """Yield (code point, glyph ID) from the font's cmap table, preferring format 12 (full Unicode) to format 4."""
+    def _find_cmap(self) -> tuple[int, int, Sequence[int]]:
+        """Return the format and offset of a cmap subtable, and the last code point of each of its ranges.
+
+        Format 12, which covers all of Unicode, is preferred to format 4.
+        """
         cmap = self._table_offsets[b"cmap"]
         subtables = {}
         for i in range(self._unpack_struct_at(">H", cmap + 2)[0]):
             platform, _, offset = self._unpack_struct_at(">HHI", cmap + 4 + 8 * i)
             if platform in (0, 3):
                 subtables[self._unpack_struct_at(">H", cmap + offset)[0]] = cmap + offset
-        if 12 in subtables:
-            for i in range(self._unpack_struct_at(">I", subtables[12] + 12)[0]):
-                first, last, glyph = self._unpack_struct_at(">III", subtables[12] + 16 + 12 * i)
-                yield from zip(range(first, last + 1), range(glyph, glyph + last - first + 1), strict=True)
-        else:
-            yield from self._read_cmap_format_4(subtables[4])
+        if table := subtables.get(12):
+            count = self._unpack_struct_at(">I", table + 12)[0]
+            return 12, table, self._unpack_struct_at(f">{3 * count}I", table + 16)[1::3]
+        table = subtables[4]
+        count = self._unpack_struct_at(">H", table + 6)[0] // 2
+        return 4, table, self._unpack_struct_at(f">{count}H", table + 14)
 
-    def _read_cmap_format_4(self, table: int) -> Iterator[tuple[int, int]]:
-        size = self._unpack_struct_at(">H", table + 6)[0]
-        for i in range(0, size, 2):
-            last = self._unpack_struct_at(">H", table + 14 + i)[0]
-            first, delta = (self._unpack_struct_at(">H", table + 16 + size * part + i)[0] for part in (1, 2))
-            position = table + 16 + size * 3 + i
-            offset = self._unpack_struct_at(">H", position)[0]
-            for character in range(first, min(last, 0xFFFE) + 1):
-                glyph = (
-                    self._unpack_struct_at(">H", position + offset + 2 * (character - first))[0]
-                    if offset
-                    else character
-                )
-                if glyph:
-                    yield character, (glyph + delta) % 65536
+    def _find_glyph(self, character: str) -> int:
+        """Return the ID of a character's glyph, or 0 if the font lacks it."""
+        code = ord(character)
+        index = bisect_left(self._range_ends, code)
+        if index == len(self._range_ends):
+            return 0
+        if self._cmap_format == 12:
+            first, _, glyph = self._unpack_struct_at(">III", self._cmap + 16 + 12 * index)
+            return int(glyph + code - first) if code >= first else 0
+        try:
+            return self._find_glyph_in_format_4(code, index)
+        except struct.error:
+            return 0
+
+    def _find_glyph_in_format_4(self, code: int, index: int) -> int:
+        positions = [self._cmap + 16 + 2 * (len(self._range_ends) * array + index) for array in (1, 2, 3)]
+        first, delta, offset = (self._unpack_struct_at(">H", position)[0] for position in positions)
+        if code < first:
+            return 0
+        glyph = self._unpack_struct_at(">H", positions[2] + offset + 2 * (code - first))[0] if offset else code
+        return int((glyph + delta) % 65536) if glyph else 0
 
     def _glyph_offset(self, glyph: int) -> int:
         loca = self._table_offsets[b"loca"]
@@ -217,25 +237,47 @@ def _flatten_contour(points: Sequence[tuple[float, float, bool]]) -> list[Point]
 
 
 @cache
-def load_typeface(family: str, is_bold: bool) -> Typeface:
-    """Load an installed font of the family "sans" or "mono". Raise `GlassraftError` if there is none."""
+def load_typeface(family: str, is_bold: bool) -> Typeface | None:
+    """Load the installed font that best matches the family "sans" or "mono". Return None if no font is usable."""
+    for path in _list_candidate_files(family, is_bold):
+        try:
+            typeface = Typeface(Path(path).read_bytes())
+        except OSError, UnreadableFontError:
+            continue
+        if all(map(typeface.has_character, string.ascii_letters + string.digits + string.punctuation)):
+            return typeface
+    return None
+
+
+def _list_candidate_files(family: str, is_bold: bool) -> Iterator[str]:
+    """Yield the known fonts of a style, then those of the other styles, and then any other installed font."""
     installed = _find_installed_fonts()
-    for name in FONT_FILES[family, is_bold]:
-        if name in installed:
-            try:
-                return Typeface(installed[name].read_bytes())
-            except OSError, UnreadableFontError:
-                continue
-    remedy = "apt install fonts-dejavu-core" if sys.platform == "linux" else "install DejaVu Sans"
-    raise GlassraftError(f"no font was found for PNG export: {remedy}, or export an SVG, which needs no font")
+    for style in sorted(FONT_FILES, key=lambda style: (style[0] != family, style[1] != is_bold)):
+        yield from (installed[name] for name in FONT_FILES[style] if name in installed)
+
+    def rank(name: str) -> tuple[bool, bool, bool, bool, int, str]:
+        name = name.lower()
+        is_slanted = "italic" in name or "oblique" in name
+        length = len(name.replace("-regular", ""))  # Longer names are those of other scripts and of unusual styles.
+        return (
+            is_slanted,
+            ("mono" in name) != (family == "mono"),
+            "sans" not in name,
+            ("bold" in name) != is_bold,
+            length,
+            name,
+        )
+
+    yield from (installed[name] for name in sorted(installed, key=rank))
 
 
 @cache
-def _find_installed_fonts() -> Mapping[str, Path]:
-    """Return the path of every file in the font directories, by file name."""
+def _find_installed_fonts() -> Mapping[str, str]:
+    """Return the path of every TrueType file in the font directories, by file name."""
     return {
-        name: Path(directory) / name
+        name: f"{directory}{os.sep}{name}"
         for root in FONT_DIRECTORIES
         for directory, _, names in os.walk(os.path.expanduser(root))
         for name in names
+        if name.lower().endswith((".ttf", ".ttc"))
     }
