@@ -1,21 +1,35 @@
-"""A build ID that distinguishes builds with the same version number."""
+"""A build ID that distinguishes builds of the queue with the same version number."""
 
 import hashlib
 from functools import cache
 from pathlib import Path
+from typing import Final
+
+SKIPPED_DIRECTORIES: Final = frozenset(
+    ("evaluation", "gui", "lab", "learning", "playground", "simulation", "site", "programs", "__pycache__")
+)
+"""The packages that are no part of the queue, and the scripts, which a checkout keeps outside the package."""
+
+
+def find_source_files() -> dict[str, Path]:
+    """Return the source files of the nodes, workers and clients, by their path within the package."""
+    package = Path(__file__).parents[1]
+    files = {}
+    for directory, subdirectories, names in package.walk():
+        subdirectories[:] = set(subdirectories) - SKIPPED_DIRECTORIES
+        prefix = directory.relative_to(package).as_posix()
+        files |= {f"{prefix}/{name}": directory / name for name in names if name.endswith(".py")}
+    return files
 
 
 @cache
 def compute_build_id() -> str:
-    """Return a short hash of the package's source that does not depend on its location or line endings.
+    """Return a short hash of the queue's source that does not depend on its location or line endings.
 
-    The first call reads every source file, which takes seconds with a virus scanner or on a network drive. A server
-    must therefore make that call before it accepts requests.
+    The first call reads the files, which takes seconds with a virus scanner or on a network drive. A server must
+    therefore make that call before it accepts requests.
     """
-    package = Path(__file__).parents[1]
     digest = hashlib.sha256()
-    for path in sorted(package.rglob("*.py")):
-        name = path.relative_to(package).as_posix()
-        if not name.startswith("programs/"):  # a checkout keeps these outside the package
-            digest.update(name.encode() + b"\0" + path.read_bytes().replace(b"\r\n", b"\n"))
+    for name, path in sorted(find_source_files().items()):
+        digest.update(name.encode() + b"\0" + path.read_bytes().replace(b"\r\n", b"\n"))
     return digest.hexdigest()[:10]
