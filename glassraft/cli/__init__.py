@@ -1,7 +1,7 @@
 """The command-line interface, run as `python jobs.py ...` or as the installed `glassraft ...`.
 
-Read app.py first, then options.py (shared options) and exit_codes.py. The subcommands are in the commands
-package, and their output is built in the format package. The other modules load tasks and parse jobs.
+Read app.py and command_table.py first, then options.py (shared options) and exit_codes.py. The subcommands are in the
+commands package, and their output is built in the format package. The other modules load tasks and parse jobs.
 """
 
 import sys

@@ -1,5 +1,12 @@
 """Resolution of a cluster's addresses and credentials from an address list, a config.json or the environment."""
 
+__lazy_modules__ = [
+    "glassraft.auth.credentials",
+    "glassraft.config",
+    "glassraft.config.reader",
+    "glassraft.rpc.client_credentials",
+]
+
 import os
 import re
 from collections.abc import Iterator, Sequence

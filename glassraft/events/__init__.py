@@ -7,6 +7,16 @@ records, and invariants.py checks Raft's safety properties against that state. t
 for the `logs` command. launcher_log.py records kills and pauses.
 """
 
+__lazy_modules__ = [
+    "glassraft.events.decoder",
+    "glassraft.events.gaps",
+    "glassraft.events.invariants",
+    "glassraft.events.records",
+    "glassraft.events.replay",
+    "glassraft.events.types",
+    "glassraft.events.writer",
+]
+
 from glassraft.events.decoder import decode_event as decode_event
 from glassraft.events.gaps import EventsMissed as EventsMissed
 from glassraft.events.invariants import INVARIANTS, InvariantChecker

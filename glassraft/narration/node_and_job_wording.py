@@ -1,5 +1,7 @@
 """Shared wording for event descriptions: node states, lists of nodes, job names and Raft paper sections."""
 
+__lazy_modules__ = ["glassraft.events"]
+
 import re
 from collections.abc import Collection, Mapping
 

@@ -12,3 +12,8 @@ paces the scrubs, and salvage.py is the last resort.
 address_overrides.py stores changed addresses. stored_membership.py, inspection.py and offline_export.py read a stopped
 node's files, the last two through node_files_copy.py.
 """
+
+from typing import Final
+
+DAMAGED_DIRECTORY: Final = "damaged"
+"""The subdirectory of the data directory in which a repair keeps the damaged files."""

@@ -12,9 +12,10 @@ from typing import Final
 from glassraft.errors import BadArgument, StorageError
 from glassraft.jobqueue.states import STATES
 from glassraft.raft.configuration import parse_configuration
+from glassraft.storage import DAMAGED_DIRECTORY
 from glassraft.storage.address_overrides import AddressOverrides, load_address_overrides
 from glassraft.storage.node_files_copy import FileReport, NodeFilesCopy, copy_node_files, read_row, read_rows
-from glassraft.storage.repair import DAMAGED_DIRECTORY, list_damaged_copies
+from glassraft.storage.repair import list_damaged_copies
 from glassraft.util import host_port
 from glassraft.util.file_ownership import explain_os_error
 

@@ -21,7 +21,7 @@ from typing import Final, NamedTuple
 from glassraft.errors import StorageError
 from glassraft.raft.configuration import Address, parse_addresses, parse_configuration
 from glassraft.raft.messages import LogPosition
-from glassraft.storage import node_files
+from glassraft.storage import DAMAGED_DIRECTORY, node_files
 from glassraft.storage.address_overrides import load_address_overrides
 from glassraft.storage.node_files import LocalRepair, NodeFiles
 from glassraft.storage.node_files_copy import read_row
@@ -45,7 +45,6 @@ from glassraft.util.fsync import make_directory_durably, sync_directory
 from glassraft.util.private_files import create_if_missing
 from glassraft.util.suggested_commands import format_command
 
-DAMAGED_DIRECTORY: Final = "damaged"
 MAX_REPAIRS_PER_DAY: Final = 3
 DAY_S: Final = 24 * 3600
 _TIME_FORMAT: Final = "%Y%m%dT%H%M%S.%fZ"

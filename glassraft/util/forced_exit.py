@@ -1,7 +1,10 @@
 """Ending a process that the threads or child processes of a task would otherwise keep alive."""
 
+__lazy_modules__ = ["multiprocessing"]
+
 import multiprocessing
 import os
+import sys
 import threading
 import time
 from typing import Final
@@ -17,7 +20,8 @@ def has_leftover_threads_or_processes() -> bool:
 
     Daemon threads count too, because Python joins the threads of a pool even if they are daemons.
     """
-    return threading.active_count() > 1 or bool(multiprocessing.active_children())
+    may_have_children = "multiprocessing" in sys.modules
+    return threading.active_count() > 1 or (may_have_children and bool(multiprocessing.active_children()))
 
 
 def schedule_forced_exit(status: int = 0) -> None:

@@ -18,11 +18,7 @@ from glassraft.util.non_raising_logging import log_info
 
 
 def add_commands(commands: CommandRegistry) -> None:
-    parser = commands.add(
-        "secrets",
-        _create_or_rotate_secrets_command,
-        "create a secrets file for authentication, or rotate an account's secret",
-    )
+    parser = commands.add("secrets", _create_or_rotate_secrets_command)
     parser.add_argument("file", type=Path, metavar="FILE", help='the file that "secrets" names in config.json')
     parser.add_argument("name", nargs="?", help="the account that gets a new secret; its old secrets stay valid")
     parser.add_argument(
@@ -33,11 +29,7 @@ def add_commands(commands: CommandRegistry) -> None:
         action="store_true",
         help="revoke all of the account's secrets except the newest, without creating one",
     )
-    parser = commands.add(
-        "certs",
-        _create_certificates_command,
-        "create a private certificate authority and TLS certificates for the nodes",
-    )
+    parser = commands.add("certs", _create_certificates_command)
     parser.add_argument("folder", type=Path, metavar="DIRECTORY", help='the directory that "tls" names in config.json')
     parser.add_argument(
         "--node",

@@ -21,7 +21,7 @@ COUNT_SCHEDULES_SQL: Final = "SELECT count(*) FROM schedules"
 
 
 def add_commands(commands: CommandRegistry) -> None:
-    parser = commands.add("backup", _backup_command, "back up all queues to a file while the cluster is running")
+    parser = commands.add("backup", _backup_command)
     parser.add_argument("file", type=Path, metavar="FILE", help="the backup file, which is written atomically")
     parser.add_argument("--check", action="store_true", help="verify an existing backup and summarise its contents")
 

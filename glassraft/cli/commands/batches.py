@@ -13,7 +13,7 @@ _MAX_LISTED_BATCHES: Final = 50
 
 
 def add_commands(commands: CommandRegistry) -> None:
-    group = commands.add_group("batches", _list_job_batches_command, "manage batches (named groups of jobs)")
+    group = commands.add_group("batches", _list_job_batches_command)
     args.add_stale_read_option(
         group.add("list", _list_job_batches_command, "list the newest batches with their job counts")
     )

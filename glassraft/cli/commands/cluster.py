@@ -17,9 +17,7 @@ RESET_TO_DEFAULT_KEYWORD: Final = "default"
 def add_commands(commands: CommandRegistry) -> None:
     """Register the `cluster` command. launch_programs.py forwards its `run` and membership subcommands to
     cluster.py."""
-    group = commands.add_group(
-        "cluster", _show_cluster_command, "show the cluster's health, and manage its settings and membership"
-    )
+    group = commands.add_group("cluster", _show_cluster_command)
     args.add_stale_read_option(
         group.add("show", _show_cluster_command, "show the health of the nodes and the cluster-wide settings")
     )

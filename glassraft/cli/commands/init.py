@@ -60,7 +60,7 @@ PRIVATE_FILE_PATTERNS: Final = (
 
 
 def add_commands(commands: CommandRegistry) -> None:
-    commands.add("init", _init_command, "create a project here, or the secrets that a clone of one lacks")
+    commands.add("init", _init_command)
 
 
 def _init_command(options: argparse.Namespace) -> None:

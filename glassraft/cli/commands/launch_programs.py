@@ -31,13 +31,9 @@ SCRIPT_FILE_BY_SUBCOMMAND: Final = {words: command[0] for words, command in SCRI
 def add_commands(commands: CommandRegistry) -> None:
     """List `node`, `window` and `lab` in --help. `dispatch_to_node_or_gui_script` runs them before the main parser
     is reached."""
-    commands.add("node", reject_misplaced_global_option, "run one node of a cluster (see node --help)")
-    commands.add(
-        "window",
-        reject_misplaced_global_option,
-        "open the window on a cluster, a recorded run or a playground (see window --help)",
-    )
-    commands.add("lab", reject_options_before_lab, "write your own Raft, test it and run it (see lab --help)")
+    commands.add("node", reject_misplaced_global_option)
+    commands.add("window", reject_misplaced_global_option)
+    commands.add("lab", reject_options_before_lab)
 
 
 def reject_options_before_lab(options: argparse.Namespace) -> NoReturn:

@@ -9,7 +9,7 @@ from glassraft.narration import log_command
 
 
 def add_commands(commands: CommandRegistry) -> None:
-    log_command.add_options(commands.add("logs", _logs_command, log_command.SUMMARY))
+    log_command.add_options(commands.add("logs", _logs_command))
 
 
 def _logs_command(options: argparse.Namespace) -> None:

@@ -25,9 +25,7 @@ _ANSI_CLEAR_SCREEN: Final = "\x1b[H\x1b[J"
 
 
 def add_commands(commands: CommandRegistry) -> None:
-    parser = commands.add(
-        "watch", _watch_queues_command, "monitor queues, job rates and workers until you press Ctrl-C"
-    )
+    parser = commands.add("watch", _watch_queues_command)
     parser.add_argument(
         "--every",
         type=parse_duration,
@@ -38,7 +36,7 @@ def add_commands(commands: CommandRegistry) -> None:
     parser.add_argument(
         "--times", type=int, default=0, metavar="N", help="exit after this many refreshes (default: no limit)"
     )
-    parser = commands.add("export", _export_jobs_command, "print jobs as JSON Lines, newest first")
+    parser = commands.add("export", _export_jobs_command)
     add_filter_options(parser)
     parser.add_argument("--limit", type=int_at_least(1), metavar="N", help="maximum number of jobs (default: no limit)")
     parser.add_argument("--full", action="store_true", help="include each job's arguments, result and history")

@@ -18,7 +18,7 @@ NO_LIMIT_KEYWORD: Final = "none"
 
 
 def add_commands(commands: CommandRegistry) -> None:
-    group = commands.add_group("queues", _list_queues_command, "manage queues and their concurrency and rate limits")
+    group = commands.add_group("queues", _list_queues_command)
     args.add_stale_read_option(
         group.add("list", _list_queues_command, "list queues with their job counts and settings")
     )

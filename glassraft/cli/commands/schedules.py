@@ -21,8 +21,7 @@ _SCHEDULE_OPTIONS: Final = ("every", "cron", "zone", "overlap", "catch_up", *_JO
 
 
 def add_commands(commands: CommandRegistry) -> None:
-    summary = "manage periodic jobs"
-    add = commands.add_group("schedules", _list_schedules_command, summary).add
+    add = commands.add_group("schedules", _list_schedules_command).add
     parser = add(
         "add", _add_schedule_command, "create a schedule, or replace the schedule with this name", has_job_timeout=True
     )

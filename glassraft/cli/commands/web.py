@@ -21,7 +21,7 @@ LOGIN_ENV_VAR: Final = "GLASSRAFT_WEB_LOGIN"
 
 
 def add_commands(commands: CommandRegistry) -> None:
-    parser = commands.add("web", _serve_dashboard_command, "serve the web dashboard until you press Ctrl-C")
+    parser = commands.add("web", _serve_dashboard_command)
     parser.add_argument(
         "--port", type=int, default=DEFAULT_PORT, metavar="N", help=f"port, or 0 for any (default: {DEFAULT_PORT})"
     )

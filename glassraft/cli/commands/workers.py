@@ -23,7 +23,7 @@ ACKNOWLEDGEMENT_POLL_INTERVAL_S: Final = 0.25
 
 
 def add_commands(commands: CommandRegistry) -> None:
-    workers = commands.add_group("workers", _list_workers_command, "list workers, or stop a worker from claiming jobs")
+    workers = commands.add_group("workers", _list_workers_command)
     workers.add("list", _list_workers_command, "list recently seen workers and their running jobs")
     parser = workers.add(
         "quiet", _pause_worker_command, "stop a worker from claiming new jobs; its running jobs continue"
