@@ -19,6 +19,18 @@ cluster.py opens the same window through `run_window`, and adds controls for its
 examples/minimal_cluster.py is a much smaller launcher and window in one file.
 """
 
+__lazy_modules__ = [
+    "glassraft.gui.controllers.node_processes",
+    "glassraft.gui.event_sources.live_cluster",
+    "glassraft.gui.export.screenshot",
+    "glassraft.gui.scenario_files",
+    "glassraft.gui.windows.course",
+    "glassraft.gui.windows.main",
+    "glassraft.gui.windows.playground",
+    "glassraft.playground.challenge_goals",
+    "glassraft.playground.playground",
+]
+
 import glassraft.startup_guard  # noqa: F401  # first, to check that this platform is supported
 
 # isort: split
@@ -37,7 +49,8 @@ from glassraft.config import DEFAULT_PATH, Config, load
 from glassraft.config.reader import apply_node_count_override
 from glassraft.errors import ConfigError, GlassraftError
 from glassraft.gui import DisplayMissing
-from glassraft.gui.controllers.base import ClusterControls, ReadOnlyClusterControls
+from glassraft.gui.controllers.base import ClusterControls, PendingStart, ReadOnlyClusterControls
+from glassraft.gui.controllers.node_processes import AttachedClusterControls
 from glassraft.gui.display_options import add_display_options, parse_image_size, theme_from_arguments
 from glassraft.gui.drawing.layout import DEFAULT_WINDOW_SIZE
 from glassraft.gui.drawing.theme import LIGHT_THEME, Theme
@@ -47,9 +60,15 @@ from glassraft.gui.event_sources.recorded_runs import pack_run_archive
 from glassraft.gui.export.screenshot import ScreenshotOptions
 from glassraft.gui.export.screenshot import save_screenshot as save
 from glassraft.gui.lesson_catalog import LESSONS_CHAPTER_TITLE, CatalogEntry, read_chapters
+from glassraft.gui.scenario_files import read_scenario, record_scenario, save_best_score
 from glassraft.gui.view_state import DEFAULT_TABS
 from glassraft.gui.window_launchers import make_launchers, spawn_window
+from glassraft.gui.windows.course import CourseWindow
+from glassraft.gui.windows.main import MainWindow
+from glassraft.gui.windows.playground import PlaygroundWindow
+from glassraft.learning.progress import LearnerProgress, default_progress_file
 from glassraft.playground.challenge_goals import script_up_to_goal_command
+from glassraft.playground.playground import Playground
 from glassraft.util import console
 from glassraft.util.breakpoints import handle_breakpoints
 from glassraft.util.console import quote_command
@@ -76,17 +95,16 @@ def run_window(
     theme: Theme = LIGHT_THEME,
     *,
     allow_low_rate: bool = True,
+    start: PendingStart | None = None,
 ) -> None:
     """Show a live cluster until the window is closed.
 
     By default the window polls the configured nodes, and can submit jobs and cut links if the configuration allows
     faults; `sources` and `controls` override that. With `allow_low_rate=False` it follows every event, even if busy
-    nodes need the CPU.
+    nodes need the CPU. `start` begins once the window exists, and closes it if it fails.
 
     Raises `DisplayMissing` if no window can be opened, and `KeyboardInterrupt` after Ctrl-C.
     """
-    from glassraft.gui.controllers.node_processes import AttachedClusterControls  # lazy: loads the supervisor
-
     label = config.cluster if config.student_raft else ""
     with ExitStack() as cleanup:
         if controls is None:
@@ -95,9 +113,17 @@ def run_window(
                 label = label or READ_ONLY_LABEL
         if sources is None:
             access = load_user_credentials(config)
-            sources = LiveClusterEventSource(config.nodes, config.log_file, access, allow_low_rate=allow_low_rate)
+            sources = LiveClusterEventSource(
+                config.nodes,
+                config.log_file,
+                access,
+                allow_low_rate=allow_low_rate,
+                find_starting_nodes=tuple if start is None else start.find_starting_nodes,
+            )
         title = f"Glassraft: {config.cluster}"
-        _show_main_window(title, config.members(), controls, sources, label, theme=theme, config=config.path)
+        _show_main_window(
+            title, config.members(), controls, sources, label, theme=theme, config=config.path, start=start
+        )
 
 
 def run_recorded(
@@ -126,8 +152,6 @@ def run_scenario(
     If `export` is given, it receives the run instead, with the arguments of `run_recorded`. Otherwise a script
     that has a goal opens as a playground, in which the user tries to reach that goal.
     """
-    from glassraft.gui.scenario_files import read_scenario, record_scenario  # lazy: loads the simulator
-
     title, script = read_scenario(file, part)
     setup = script_up_to_goal_command(script)
     if export is None and setup:
@@ -184,8 +208,6 @@ def run_playground(
 
     `script` is a number of nodes or the path of a scenario file. The last `back` steps of a script are undone.
     """
-    from glassraft.gui.scenario_files import read_scenario  # lazy: loads the simulator
-
     if script.isdecimal():
         _open_playground(int(script), theme=theme, config=config)
     else:
@@ -202,11 +224,6 @@ def _open_playground(
     game: tuple[Path, int] | None = None,
 ) -> None:
     """Run a playground window. If `game` is the file and part of a scenario with a goal, save the best score."""
-    from glassraft.gui.scenario_files import save_best_score  # lazy: loads the simulator
-    from glassraft.gui.windows.playground import PlaygroundWindow
-    from glassraft.learning.progress import LearnerProgress, default_progress_file
-    from glassraft.playground.playground import Playground
-
     playground = Playground.with_node_count(script) if isinstance(script, int) else Playground.from_script(script)
     for _ in range(back):
         playground.undo()
@@ -236,9 +253,6 @@ def list_scenarios() -> None:
 
 def run_course(theme: Theme = LIGHT_THEME, config: Path = DEFAULT_PATH) -> None:
     """Show the course window until it is closed. Raises the same errors as `run_window`."""
-    from glassraft.gui.windows.course import CourseWindow  # lazy: loads the simulator
-    from glassraft.learning.progress import LearnerProgress, default_progress_file
-
     _read_bundled_chapters()
     CourseWindow(
         ROOT, LearnerProgress(default_progress_file()), make_launchers(config), partial(spawn_window, config), theme
@@ -255,16 +269,16 @@ def _show_main_window(
     autoplay: bool = False,
     theme: Theme,
     config: Path,
+    start: PendingStart | None = None,
 ) -> None:
-    from glassraft.gui.windows.main import MainWindow
-    from glassraft.learning.progress import LearnerProgress, default_progress_file
-
     interval = sys.getswitchinterval()
     sys.setswitchinterval(SWITCH_INTERVAL_S)
     try:
         launchers = make_launchers(config)
         window = MainWindow(title, members, controls, source, label, launchers, autoplay=autoplay, theme=theme)
         window.use_saved_view(LearnerProgress(default_progress_file()))
+        if start is not None:
+            window.follow_start(start)
         window.run()
     finally:
         sys.setswitchinterval(interval)

@@ -2,8 +2,16 @@
 
 Read child_process.py (one run of a process), restartable_process.py (a restartable process) and supervisor.py (all
 nodes and the worker) first. leader_discovery.py finds the leader, admin_client.py sends operator requests, and
-local_cluster.py runs temporary clusters. console_status_output.py and stop_signals.py support cluster.py.
+local_cluster.py runs temporary clusters. cluster_start.py, node_code_check.py, console_status_output.py and
+stop_signals.py support cluster.py.
 """
+
+__lazy_modules__ = [
+    "glassraft.supervisor.leader_discovery",
+    "glassraft.supervisor.restartable_process",
+    "glassraft.supervisor.stop_signals",
+    "glassraft.supervisor.supervisor",
+]
 
 from glassraft.supervisor.leader_discovery import (
     Leader,

@@ -23,8 +23,6 @@ class StopSignals:
         Raises:
             ValueError: The caller is not the main thread.
         """
-        self.came = False
-        """True once a stop signal, such as SIGINT, has been received by `wait`."""
         self._pending_signals: SimpleQueue[int] = SimpleQueue()
         self._should_interrupt = False
         ignore_hangup_without_terminal()
@@ -40,7 +38,6 @@ class StopSignals:
         """Return True if a stop signal arrives within 0.1 seconds. Windows cannot interrupt a wait with no timeout."""
         try:
             self._pending_signals.get(timeout=SIGNAL_POLL_INTERVAL_S)
-            self.came = True
             return True
         except Empty:
             return False

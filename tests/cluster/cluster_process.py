@@ -21,12 +21,12 @@ LINE_TIMEOUT_S = 60.0
 class ClusterProcess:
     """A cluster.py subprocess whose stdout and stderr are read as one stream of lines."""
 
-    def __init__(self, config: Config, *options: str, display: str = "") -> None:
+    def __init__(self, config: Config, *options: str, display: str = "", checkout: Path = ROOT) -> None:
         self.config = config
         self.lines: list[str] = []
         self._unread_lines: queue.SimpleQueue[str | None] = queue.SimpleQueue()
         self.process = subprocess.Popen(
-            [sys.executable, str(ROOT / "cluster.py"), "--config", str(config.path), *options],
+            [sys.executable, str(checkout / "cluster.py"), "--config", str(config.path), *options],
             stdin=subprocess.DEVNULL,
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,

@@ -6,7 +6,7 @@ import sys
 from contextlib import closing
 from dataclasses import replace
 from queue import SimpleQueue
-from unittest.mock import Mock
+from unittest.mock import Mock, patch
 
 import pytest
 
@@ -15,14 +15,15 @@ from glassraft.auth.secret_generation import make_certificates
 from glassraft.errors import ConfigError, GlassraftError
 from glassraft.jobqueue import backup_file
 from glassraft.node.bootstrap import node_identity_from_config
-from glassraft.node.preflight import run_preflight_checks
+from glassraft.node.preflight import read_voters, run_preflight_checks
 from glassraft.raft.configuration import Configuration, encode_configuration
 from glassraft.raft.messages import Entry
 from glassraft.storage import node_files, raft_store
 from glassraft.storage.node_identity import FileInUse
 from glassraft.supervisor import LeaderWatch, leader_discovery
+from glassraft.supervisor.cluster_start import ClusterStart
 from glassraft.supervisor.console_status_output import ClusterStatusPrinter
-from tests.support.live_cluster import write_config
+from tests.support.live_cluster import eventually, write_config
 from tests.support.queue_driver import new_queue
 
 
@@ -44,7 +45,13 @@ def open_n2(config):
 
 def start(config, running):
     supervisor = Mock(config=config, copying_s=0, statuses=lambda: dict.fromkeys(running, "running"))
-    return cluster.start_nodes(supervisor, ClusterStatusPrinter(config), Mock())
+    with (
+        patch.object(sys, "dont_write_bytecode", True),
+        closing(ClusterStart(supervisor, ClusterStatusPrinter(config), read_voters(config), has_worker=False)) as start,
+    ):
+        start.begin()
+        eventually(lambda: start.is_over)
+    return not start.has_failed
 
 
 def test_stopped_learner_does_not_prevent_the_start(config):

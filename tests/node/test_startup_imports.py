@@ -2,11 +2,9 @@
 
 import subprocess
 import sys
-from unittest.mock import Mock
 
 import pytest
 
-import cluster
 from glassraft.config import Config
 from glassraft.util.entry_script_paths import SCRIPTS_DIR
 from tests.support.loaded_modules import UNUSED_BY_NODE_COMMAND, list_modules_of_node
@@ -45,6 +43,7 @@ UNUSED_BY_SCRIPT = {
 
 
 @pytest.mark.thorough
+@pytest.mark.skipif(sys.version_info < (3, 15), reason="needs lazy imports")
 @pytest.mark.parametrize("script", UNUSED_BY_SCRIPT)
 def test_script_does_not_import_packages_that_startup_does_not_use(script: str) -> None:
     command = [sys.executable, "-c", f"import sys, {script}; print(*sys.modules)"]
@@ -60,14 +59,10 @@ def test_node_command_does_not_import_what_other_commands_need(config: Config) -
     assert loaded & {*UNUSED_AT_STARTUP, *UNUSED_BY_NODE_COMMAND} == {"glassraft.cli"}
 
 
-def test_error_in_the_code_of_a_node_is_printed_before_any_node_starts(
-    config: Config, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
-) -> None:
-    monkeypatch.setattr(sys, "dont_write_bytecode", False)
-    supervisor = Mock(config=config, copying_s=0, statuses=dict)
-    cluster.start_nodes(supervisor, Mock(), Mock())  # The first start leaves bytecode behind.
-    supervisor.reset_mock()
-    monkeypatch.setitem(sys.modules, "node", None)
-    assert not cluster.start_nodes(supervisor, Mock(), Mock())
-    assert capsys.readouterr().err.splitlines()[-1].startswith("ModuleNotFoundError")
-    supervisor.start_all.assert_not_called()
+@pytest.mark.thorough
+@pytest.mark.skipif(sys.version_info < (3, 15), reason="needs lazy imports")
+@pytest.mark.parametrize("module", ["doctor", "inspect_jobs", "manage_jobs", "submit"])
+def test_everyday_command_does_not_import_the_code_of_a_node(module: str) -> None:
+    command = [sys.executable, "-c", f"import sys, glassraft.cli.commands.{module}; print(*sys.modules)"]
+    loaded = subprocess.run(command, cwd=SCRIPTS_DIR, capture_output=True, text=True, check=True).stdout.split()
+    assert set(loaded) & {"glassraft.raft", "glassraft.events.replay", "glassraft.storage.repair"} == set()

@@ -1,6 +1,6 @@
 """The `ClusterControls` protocol, through which a window acts on a cluster, and its read-only implementation."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from pathlib import Path
 from typing import Literal, NoReturn, Protocol, runtime_checkable
 
@@ -78,6 +78,19 @@ class LauncherControls(Protocol):
 
     def take_failed_starts(self) -> Mapping[int, str]:
         """Return the reason of each node that has failed to start since the last call, by ID, without blocking."""
+
+
+class PendingStart(Protocol):
+    """The start of a cluster's processes, which waits for its window. No method blocks."""
+
+    def begin(self) -> None:
+        """Start the processes."""
+
+    @property
+    def has_failed(self) -> bool: ...
+
+    def find_starting_nodes(self) -> Collection[int]:
+        """Return the IDs of the nodes that have neither served nor exited yet, until the start is over."""
 
 
 class ReadOnlyClusterControls:

@@ -1,13 +1,17 @@
 """The controls for real nodes: those of `visualizer.py`, and those of `cluster.py`, which also act on processes."""
 
+__lazy_modules__ = ["glassraft.client.client"]
+
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
+from functools import cached_property
 
 from glassraft.auth.credentials import load_user_credentials
 from glassraft.client.client import JobQueue
 from glassraft.config import Config
 from glassraft.errors import GlassraftError
 from glassraft.events.network_fault_types import MAX_HOLD_S
+from glassraft.explanation_types import Answer
 from glassraft.gui.controllers.base import (
     FEATURE_BY_OPERATION_BEYOND_FIGURE_2,
     USER_ACTION_TIMEOUT_S,
@@ -71,18 +75,26 @@ class AttachedClusterControls:
         self._access = load_user_credentials(config)
         addresses = list(config.addresses().values())
         self._client = LeaderClient(addresses, timeout_s=USER_ACTION_TIMEOUT_S, access=self._access)
-        self._queue = JobQueue(self._client)
         self._submitter = SlowSubmitter(addresses, self._access)
-        self.explain_waiting_job = self._queue.why
         self.event_log_path = config.log_file
 
     @property
     def _config(self) -> Config:
         return self._initial_config
 
+    @cached_property
+    def _queue(self) -> JobQueue:
+        """The client for every action except the Submit button. The window opens without loading it."""
+        return JobQueue(self._client)
+
     def close(self) -> None:
         self._submitter.close()
-        self._queue.close()
+        if "_queue" in vars(self):
+            self._queue.close()
+        self._client.close()
+
+    def explain_waiting_job(self, job: str) -> Answer:
+        return self._queue.why(job)
 
     def can_perform_operation(self, action: ClusterOperation, id: int) -> tuple[bool, str]:
         if action in ("submit", "set_links", "disturb_links"):

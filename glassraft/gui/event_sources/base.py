@@ -3,6 +3,8 @@
 A source never blocks the window: `drain` returns immediately.
 """
 
+__lazy_modules__ = ["glassraft.events.background_reader"]
+
 import time
 from collections.abc import Iterator
 from dataclasses import dataclass, field

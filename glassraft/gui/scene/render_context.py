@@ -42,6 +42,8 @@ class WindowCapabilities:
     can_control_nodes: bool = True
     """Whether the user can kill and restart nodes. It is false if they were started by hand."""
     can_show_all_events: bool = False
+    has_started_nodes: bool = False
+    """Whether the nodes were started after the window had opened. One that has no events yet is then starting."""
 
 
 @dataclass(frozen=True, slots=True)

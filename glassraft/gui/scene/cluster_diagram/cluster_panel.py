@@ -313,7 +313,11 @@ def _draw_inactive_node(
 
 
 def _is_starting(context: RenderContext, id: int) -> bool:
-    return context.shows_latest_state and context.latest_cluster_model.is_node_starting(id, context.model)
+    if not context.shows_latest_state:
+        return False
+    is_first_start = context.features.has_started_nodes and context.model.process_state(id) == "unknown"
+    is_first_start &= not context.model.node(id).last_seq
+    return is_first_start or context.latest_cluster_model.is_node_starting(id, context.model)
 
 
 def _remaining_timer_fraction(context: RenderContext, node: ReplayedNode, paused: bool) -> float:
