@@ -14,6 +14,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from glassraft.errors import ConfigError
+from glassraft.rpc import windows_connect
 from glassraft.util import host_port
 
 if sys.platform == "linux":
@@ -131,8 +132,6 @@ def connect(host: str, port: int, timeout_s: float) -> socket.socket:
 
 def _create_connection(host: str, port: int, timeout_s: float) -> socket.socket:
     if IS_WINDOWS:
-        from glassraft.rpc import windows_connect  # lazy: other systems do not need ctypes
-
         return windows_connect.create_connection((host, port), timeout=timeout_s)
     return socket.create_connection((host, port), timeout=timeout_s)
 

@@ -5,6 +5,8 @@ connection, so a node that has exited would look like one that does not respond:
 followers would not start a quick election. Loopback loses no packets, so retransmission is turned off there.
 """
 
+__lazy_modules__ = ["ctypes"]
+
 import ctypes
 import ipaddress
 import socket

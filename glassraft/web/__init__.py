@@ -2,7 +2,7 @@
 
 app.py assembles it and checks each request, using hosts.py, authentication.py, login_link.py and security.py. The views
 in `pages` get everything from data.py, which reads through cluster_source.py and hides arguments with redaction.py. The
-charts' data is in history.py. docs/how-to/dashboard.md is the user's guide.
+charts' data is in history.py, and files.py reads the templates. docs/how-to/dashboard.md is the user's guide.
 """
 
 from importlib.util import find_spec

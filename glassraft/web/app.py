@@ -17,6 +17,7 @@ from glassraft.errors import GlassraftError
 from glassraft.web import security
 from glassraft.web.authentication import Authenticator, Authorize, Visitor
 from glassraft.web.data import DashboardData
+from glassraft.web.files import load_files
 from glassraft.web.history import History, Sampler
 from glassraft.web.hosts import HostPolicy
 from glassraft.web.models import Settings
@@ -70,7 +71,8 @@ def create_app(
         _ = queue.cluster  # This raises `BadArgument` if no cluster is configured.
     settings, hosts = Settings(read_only, hide_arguments), HostPolicy(allowed_hosts, public_url, trust_loopback)
     dashboard = Dashboard(settings, hosts, Authenticator(queue, login, authorize))
-    app = Flask("glassraft.web")
+    app = Flask("glassraft.web", static_folder=None)
+    load_files(app)
     app.extensions["glassraft"] = dashboard
     app.config["MAX_CONTENT_LENGTH"] = security.MAX_REQUEST_BYTES
     app.debug = False  # FLASK_DEBUG is meant for the application in which the dashboard is mounted.
