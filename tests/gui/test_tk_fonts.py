@@ -136,6 +136,13 @@ def test_text_image_has_a_size_that_the_x_server_accepts(create_painter, text):
     assert 0 < paint_text(create_painter(), text).options["image"].width() <= canvas.MAX_TEXT_IMAGE_WIDTH_PX
 
 
+def test_text_image_outlives_the_images_of_shapes(create_painter):
+    painter = create_painter()
+    label = paint_text(painter, "label").options["image"]
+    painter._images.clear_shapes()
+    assert paint_text(painter, "label", max_width=500).options["image"] is label
+
+
 def test_changing_text_evicts_only_old_text_images(create_painter, monkeypatch):
     monkeypatch.setattr(canvas, "MAX_CACHED_TEXT_IMAGES", 5)
     painter = create_painter()
