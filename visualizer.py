@@ -101,7 +101,7 @@ def run_window(
 
     By default the window polls the configured nodes, and can submit jobs and cut links if the configuration allows
     faults; `sources` and `controls` override that. With `allow_low_rate=False` it follows every event, even if busy
-    nodes need the CPU. `start` begins once the window exists, and closes it if it fails.
+    nodes need the CPU. `start` begins once the window is drawn, and closes it if it fails.
 
     Raises `DisplayMissing` if no window can be opened, and `KeyboardInterrupt` after Ctrl-C.
     """

@@ -21,7 +21,7 @@ from glassraft.config import Config
 from glassraft.events import read_node
 from glassraft.supervisor import fetch_node_status, wait_for_leader
 from glassraft.supervisor.scrub_client import scrub_nodes
-from tests.cluster.cluster_process import pause
+from tests.cluster.cluster_process import children, command_line, pause
 from tests.cluster.conftest import MakeConfig, RunCluster
 from tests.cluster.damaged_files import PAYLOAD, flip_bit
 from tests.cluster.log_limits import SHORT_LOG_LIMITS
@@ -150,14 +150,17 @@ def test_nodes_get_through_a_snapshot_a_repair_and_a_failover(
 
 
 @pytest.mark.lengthy
-@pytest.mark.skipif(sys.platform == "win32", reason="stops the worker with a signal")
+@pytest.mark.skipif(sys.platform != "linux", reason="looks for processes in /proc")
 @pytest.mark.parametrize("executor", ["threads", "processes"])
 def test_worker_gets_through_a_failed_job_and_its_shutdown(make_cluster, checkout, tmp_path, executor) -> None:
     config = make_cluster(1, worker={"slots": 1}).config
     (tmp_path / "mine.py").write_text(TASKS, "utf-8")
     options = ["--tasks", str(tmp_path / "mine.py"), "--executor", executor]
-    with JobQueue(config.path) as queue, run_command(checkout, config, "worker", *options):
+    with JobQueue(config.path) as queue, run_command(checkout, config, "worker", *options) as worker:
         queue.submit("nap", 0).result(60)
+        for pid in children(worker.pid):
+            if "lease_renewal" in command_line(pid):  # That process starts its second thread after its imports.
+                eventually(lambda pid=pid: len(os.listdir(f"/proc/{pid}/task")) > 1)
         shutil.rmtree(checkout / "glassraft")
         with pytest.raises(JobFailed, match="as intended"):
             queue.submit("fail").result(60)
