@@ -1,7 +1,7 @@
 """Loading of the parts of Glassraft that other programs load on first use.
 
-A worker runs for a long time, and an upgrade may replace the files meanwhile. A module that was loaded then would not
-match the others.
+A worker and its job processes run for a long time, and an upgrade may replace the files meanwhile. A module that was
+loaded then would not match the others.
 """
 
 from contextlib import suppress

@@ -38,6 +38,7 @@ from glassraft.worker.executors.job_status_shared_memory import SharedJobState
 from glassraft.worker.executors.loop_thread_pool import HungThread
 from glassraft.worker.executors.process_recycling import MAX_HUNG_THREADS
 from glassraft.worker.executors.request_pipe import RequestPipe
+from glassraft.worker.preloading import preload_modules
 from glassraft.worker.queue_client_interface import LOGGER
 from glassraft.worker.signals import install_handler
 
@@ -95,7 +96,9 @@ def _import_tasks(pickled_setup: PickledSetup) -> JobProcessSetup:
     # Python 3.15 emits this warning for each traceback through the main module, which multiprocessing imports
     # without a spec. If warnings are errors, the process would die instead of reporting the failure.
     warnings.filterwarnings("ignore", "Module globals is missing a __spec__", DeprecationWarning)
-    return pickled_setup.initialise_process()
+    setup = pickled_setup.initialise_process()
+    preload_modules()
+    return setup
 
 
 def _receive_message(connection: Connection) -> Any:
