@@ -13,7 +13,7 @@ import pytest
 
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.commands import commands
-from glassraft.jobqueue.machine.jobs import attempts, bulk_operations
+from glassraft.jobqueue.machine.jobs import attempts, bulk_scan_reader
 from glassraft.jobqueue.machine.state_machine import EntryApplyResult
 from glassraft.simulation.actors.retrying_client_call import CallOutcome
 from glassraft.simulation.checks.client_history import JOB_HISTORY_LIMIT_DOTTED_NAME, ClientHistory
@@ -390,7 +390,7 @@ def test_bulk_cancel_affects_exactly_matching_jobs() -> None:
 
 @pytest.mark.parametrize("means_it", [False, True], ids=["passes over some", "takes others"])
 def test_filter_matching_too_few_or_too_many_jobs_is_detected(monkeypatch: pytest.MonkeyPatch, means_it: bool) -> None:
-    monkeypatch.setattr(bulk_operations, "build_conditions", lambda *_: (" AND ?", [means_it]))
+    monkeypatch.setattr(bulk_scan_reader, "build_conditions", lambda *_: (" AND ?", [means_it]))
     with pytest.raises(PropertyViolation, match=REFERENCE_MODEL_INVARIANT_NAME):
         cancel_by_queue_and_tag(CheckedQueue())
 

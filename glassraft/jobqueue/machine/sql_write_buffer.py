@@ -1,8 +1,8 @@
 """Buffering of table rows across consecutive commands, so that one SQL statement can write many rows.
 
-Running a statement costs more than writing a row. Append-only inserts, and updates of which only the last matters,
-are therefore buffered until the tables are read or the batch ends. The result is the same as if each command had
-written immediately.
+Running a statement costs more than writing a row. Append-only inserts, updates of which only the last matters, and the
+updates of cancelled and retried jobs are therefore buffered until the tables are read or the batch ends. The result is
+the same as if each command had written immediately.
 """
 
 import sqlite3
@@ -21,6 +21,10 @@ BUFFERED_INSERT_STATEMENT_NAMES: Final = (
 )
 """The INSERT statements that are buffered. Their order relative to each other does not matter."""
 
+BUFFERED_UPDATE_STATEMENT_NAMES: Final = ("job will not run", "job retried")
+"""The UPDATE statements that are buffered, and run after the inserts. A job is read again before its state changes
+again, so the buffer holds at most one of these updates per job."""
+
 MAX_BUFFERED_ROWS: Final = 1_000
 """Number of rows buffered for one SQL statement at which the buffer is written out between commands."""
 
@@ -29,7 +33,10 @@ INSERT_BATCH_SIZES: Final = (64, 8, 1)
 
 GROUPED_UPDATE_STATEMENTS: Final = {
     name: WRITE_STATEMENTS[name].replace("UPDATE", "UPDATE OR ROLLBACK").replace("WHERE id = ?", "WHERE id IN ({})")
-    for name in ("job taken", "job marked", "job max attempts", "job declared options", "job ended")
+    for name in (
+        *("job taken", "job marked", "job max attempts", "job declared options", "job ended"),
+        *BUFFERED_UPDATE_STATEMENT_NAMES,
+    )
 }
 """Versions of UPDATE statements that give several jobs the same values. `multi_row_insert` explains OR ROLLBACK."""
 
@@ -43,7 +50,9 @@ class SqlWriteBuffer:
 
     def __init__(self, connection: sqlite3.Connection) -> None:
         self._connection = connection
-        self._inserts: dict[str, list[SqlRow]] = {name: [] for name in BUFFERED_INSERT_STATEMENT_NAMES}
+        self._rows_by_statement: dict[str, list[SqlRow]] = {
+            name: [] for name in (*BUFFERED_INSERT_STATEMENT_NAMES, *BUFFERED_UPDATE_STATEMENT_NAMES)
+        }
         self._session_updates: dict[str, SqlRow] = {}  # the latest "session used" row per session
         self._lowest_awaited: dict[str, int] = {}  # the lowest awaited sequence number per session
         self._responses: list[SqlRow] = []
@@ -54,7 +63,7 @@ class SqlWriteBuffer:
 
         Some statements are buffered. They run before the next read, and all others run immediately.
         """
-        buffer = self._inserts.get(name)
+        buffer = self._rows_by_statement.get(name)
         if buffer is not None:
             buffer.extend(rows)
         elif name == "answer":
@@ -100,7 +109,7 @@ class SqlWriteBuffer:
             self.flush_to_tables()
 
     def largest_buffer_size(self) -> int:
-        return max(map(len, self._inserts.values()))
+        return max(map(len, self._rows_by_statement.values()))
 
     def flush_to_tables(self) -> None:
         """Write all buffered rows to the tables. On failure, roll back the transaction, even during a read."""
@@ -114,7 +123,7 @@ class SqlWriteBuffer:
             raise
 
     def _write_buffered_rows(self) -> None:
-        for name, rows in self._inserts.items():
+        for name, rows in self._rows_by_statement.items():
             if rows:
                 self._execute(name, rows)
                 rows.clear()
@@ -135,7 +144,7 @@ class SqlWriteBuffer:
     def _execute(self, name: str, rows: Sequence[SqlRow]) -> None:
         if len(rows) == 1:
             self._connection.execute(WRITE_STATEMENTS[name], rows[0])
-        elif name in self._inserts:
+        elif name in BUFFERED_INSERT_STATEMENT_NAMES:
             self._insert(name, rows)
         elif name in GROUPED_UPDATE_STATEMENTS and len(rows) >= MIN_ROWS_PER_GROUPED_UPDATE:
             self._update_jobs(name, rows)

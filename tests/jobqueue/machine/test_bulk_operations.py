@@ -193,3 +193,27 @@ def test_bulk_operations_are_deterministic_across_restarts(queue: QueueDriver) -
         all_rows(queue.connection),
     )
     other.close()
+
+
+def test_cancel_and_retry_of_unlinked_jobs_need_no_statement_per_job(queue: QueueDriver) -> None:
+    jobs = queue.submit_many([{"task": "task"}] * bulk_operations.MAX_JOBS_CHANGED_AT_ONCE)
+    for op in ("Cancel", "Retry"):
+        operation = start_bulk(queue, op, queue="default")
+        statements: list[str] = []
+        queue.connection.set_trace_callback(statements.append)
+        queue.tick()
+        queue.connection.set_trace_callback(None)
+        assert get_progress(queue, operation)["changed"] == len(jobs)
+        assert len(statements) < len(jobs)
+
+
+def test_job_that_is_restored_earlier_in_the_same_step_is_not_retried_again(queue: QueueDriver) -> None:
+    excluded = queue.submit("other")
+    first = queue.submit()
+    queue.submit(after=[excluded])  # Its retry applies the pending restorations first.
+    dependent = queue.submit(after=[first])
+    queue.cancel(excluded, first)
+    queue.run_due_timers()
+    assert finish_bulk(queue, start_bulk(queue, "Retry", task="task"))["changed"] == 1
+    assert queue.state(dependent) == "waiting"
+    assert queue.events(dependent).count("retried") == 1

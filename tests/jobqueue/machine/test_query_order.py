@@ -19,8 +19,12 @@ SOURCE_DIRECTORY = Path(__file__).parents[3] / "glassraft" / "jobqueue"
 IMPLICIT_UNIQUE_KEYS = {"partitions": [{"open", "job"}]}
 """Column sets that are unique without a unique index: an open partition's best ready job is in no other partition."""
 
-QUERY_SORTED_BY_CALLER = "SELECT group_concat(id), min(is_plain) FROM (columns)"
-"""A query in pruning.py. SQLite does not guarantee the order of the concatenated IDs, so deletion sorts them."""
+QUERIES_SORTED_BY_CALLER = (
+    "SELECT group_concat(id), min(is_plain) FROM (columns)",
+    "SELECT group_concat(id) FROM (columns)",
+)
+"""Queries in pruning.py and bulk_operations.py. SQLite does not guarantee the order of the concatenated IDs, so the
+callers sort them."""
 
 FRAGMENT_SUFFIX = " INDEXED BY"
 """The suffix of a query fragment in worker_task_matching.py. It is exempt because only the leader runs those
@@ -88,7 +92,7 @@ def test_every_multi_row_query_has_total_order(tables: sqlite3.Connection, where
     is_one_row = re.match(
         r"SELECT 1 |SELECT (?:min|max|count|total)\([^)]*\)(?:, (?:min|max|total)\(\w+\))* FROM", query
     )
-    if (is_one_row and groups is None) or query == QUERY_SORTED_BY_CALLER:
+    if (is_one_row and groups is None) or query in QUERIES_SORTED_BY_CALLER:
         return
     fixed = set(re.findall(r"(\w+) = (?:\?|1\b)", query))
     ordered = re.search(r" ORDER BY (.*?)(?: LIMIT .*)?$", query)
