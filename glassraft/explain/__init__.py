@@ -17,6 +17,15 @@ accepts a `ClusterState`, such as `ClusterState.of(fold, running={1, 2, 3})`. Th
     entry_loss_scenarios.py   scenarios that lose or commit an entry
 """
 
+__lazy_modules__ = [
+    "glassraft.explain.elections",
+    "glassraft.explain.entry_loss",
+    "glassraft.explain.entry_loss_scenarios",
+    "glassraft.explain.node_view_of_peers",
+    "glassraft.explain.reads",
+    "glassraft.explain.votes",
+]
+
 from glassraft.explain.cluster_state import ClusterState
 from glassraft.explain.commit import why_not_committed
 from glassraft.explain.elections import ElectionChance, compute_election_chances, why_campaigning, why_not_leader

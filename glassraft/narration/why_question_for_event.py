@@ -1,5 +1,7 @@
 """Choice of the "why" question to answer when the user clicks an event in the window's list of events."""
 
+__lazy_modules__ = ["glassraft.explain"]
+
 from collections.abc import Callable
 
 from glassraft.events import EventRecord, ReplayedNode, records

@@ -3,6 +3,8 @@
 Without a start mode, a node opens its existing files. arguments.py has an example of each mode.
 """
 
+__lazy_modules__ = ["glassraft.node.accept_damage", "glassraft.node.forced_recovery"]
+
 import argparse
 import sys
 from collections.abc import Iterator
@@ -33,7 +35,6 @@ from glassraft.storage.snapshot_file import remove_database
 from glassraft.storage.stored_membership import read_stored_membership
 from glassraft.storage.unused_files import is_unchanged_since_creation
 from glassraft.util.breakpoints import handle_breakpoints
-from glassraft.util.build_id import compute_build_id
 from glassraft.util.non_raising_logging import disable_info_logging, log_warning
 from glassraft.util.output_errors import ignore_output_errors
 from glassraft.util.suggested_commands import format_command
@@ -128,7 +129,6 @@ class Startup:
         """Load the configuration, check the options and switch to the user who owns the data files."""
         self._options, self._shutdown = options, shutdown
         self.config = config = load_with_student_raft(options.config, options.raft)
-        compute_build_id()  # now, so that no Ping waits for it and it describes the code that was loaded
         with self.log_failure():
             run_as_data_owner(config, options.id, backup=options.backup, port=options.port)
         self.config = config = apply_saved_node_count(config, options.id)

@@ -39,7 +39,7 @@ from glassraft.service.repair_status import RepairStatus
 from glassraft.service.replica_access import MAX_RESULT_PAGE_BYTES, ReplicatedQueueBackend
 from glassraft.service.rpc_response_builders import CommandFuture
 from glassraft.storage.queue_store import QueueStore
-from glassraft.util.build_id import compute_build_id
+from glassraft.util.build_id import get_known_build_id
 
 MAX_EVENTS_PER_RESPONSE = 2_000
 
@@ -50,7 +50,7 @@ def describe_process(id: int, cluster_id: str, repair: RepairStatus) -> dict[str
         "id": id,
         "pid": os.getpid(),
         "version": __version__,
-        "build": compute_build_id(),
+        "build": get_known_build_id(),
         "cluster": cluster_id,
         "repair": repair.summary,
     }

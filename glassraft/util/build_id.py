@@ -1,6 +1,8 @@
 """A build ID that distinguishes builds of the queue with the same version number."""
 
 import hashlib
+import threading
+from contextlib import suppress
 from functools import cache
 from pathlib import Path
 from typing import Final
@@ -26,10 +28,24 @@ def find_source_files() -> dict[str, Path]:
 def compute_build_id() -> str:
     """Return a short hash of the queue's source that does not depend on its location or line endings.
 
-    The first call reads the files, which takes seconds with a virus scanner or on a network drive. A server must
-    therefore make that call before it accepts requests.
+    The first call reads the files, which takes seconds with a virus scanner or on a network drive.
     """
     digest = hashlib.sha256()
     for name, path in sorted(find_source_files().items()):
         digest.update(name.encode() + b"\0" + path.read_bytes().replace(b"\r\n", b"\n"))
     return digest.hexdigest()[:10]
+
+
+def compute_build_id_in_background() -> None:
+    """Compute the ID for `get_known_build_id`. A node does so while it waits for its first election."""
+
+    def compute() -> None:
+        with suppress(OSError):  # The files are being replaced, or the node's user may not read them.
+            compute_build_id()
+
+    threading.Thread(target=compute, name="build ID", daemon=True).start()
+
+
+def get_known_build_id() -> str:
+    """Return the build ID without reading a file, or "" if it has not been computed."""
+    return compute_build_id() if compute_build_id.cache_info().currsize else ""

@@ -3,6 +3,8 @@
 The answers come from `glassraft.explain`, and scene/overlays/explanation_card.py draws the popups.
 """
 
+__lazy_modules__ = ["glassraft.explain"]
+
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 from typing import NamedTuple

@@ -1,5 +1,7 @@
 """The main window, which adds mouse and keyboard handling and explanatory pop-ups to the drawing of a cluster."""
 
+__lazy_modules__ = ["glassraft.explain"]
+
 import math
 from collections.abc import Callable, Sequence
 from dataclasses import replace
