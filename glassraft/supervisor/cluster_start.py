@@ -9,7 +9,6 @@ from glassraft.supervisor.console_status_output import ClusterStatusPrinter
 from glassraft.supervisor.leader_discovery import LeaderWatch
 from glassraft.supervisor.node_code_check import is_node_code_loadable
 from glassraft.supervisor.supervisor import Supervisor
-from glassraft.util.available_cpus import count_available_cpus
 
 START_TIMEOUT_S = 60.0
 """Seconds to wait for the nodes to start serving. This allows for loading a million jobs on a busy host."""
@@ -23,7 +22,7 @@ STATUS_POLL_INTERVAL_S = 0.05
 class ClusterStart:
     """Starts the nodes and, once a majority of the voters serves, the worker and the reports about the leader.
 
-    No node serves before `begin` is called. Call `close` before the processes are stopped.
+    No node starts before `begin` is called. Call `close` before the processes are stopped.
     """
 
     def __init__(
@@ -70,17 +69,11 @@ class ClusterStart:
         supervisor, reporter = self._supervisor, self._reporter
         if not is_node_code_loadable(self._is_cancelled):  # This runs while the main thread loads the window.
             return self._is_cancelled.is_set()
-        with_files = supervisor.config.nodes_with_files()
-        ids = list(supervisor.statuses())
-        # A new node waits for all others, so some can load on the cores that the window does not need.
-        early_count = 0 if with_files else min(count_available_cpus(), len(ids)) - 1
-        for id in ids[:early_count]:
-            supervisor.start(id, is_new=True)
         self._may_begin.wait()
         if self._is_cancelled.is_set():
             return True
-        for id in ids[early_count:]:
-            supervisor.start(id, is_new=not with_files)
+        with_files = supervisor.config.nodes_with_files()
+        supervisor.start_all(is_new=not with_files)
         self._wait_for_nodes(is_new=not with_files)
         if self._is_cancelled.is_set():
             return True

@@ -84,7 +84,7 @@ class PendingStart(Protocol):
     """The start of a cluster's processes, which waits for its window. No method blocks."""
 
     def begin(self) -> None:
-        """Let the processes start, unless that has happened."""
+        """Start the processes, unless that has happened."""
 
     @property
     def has_failed(self) -> bool: ...
