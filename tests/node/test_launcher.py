@@ -15,7 +15,7 @@ from glassraft.auth.secret_generation import make_certificates
 from glassraft.errors import ConfigError, GlassraftError
 from glassraft.jobqueue import backup_file
 from glassraft.node.bootstrap import node_identity_from_config
-from glassraft.node.preflight import read_voters, run_preflight_checks
+from glassraft.node.preflight import read_voters, run_preflight_checks, undo_unfinished_first_start
 from glassraft.raft.configuration import Configuration, encode_configuration
 from glassraft.raft.messages import Entry
 from glassraft.storage import node_files, raft_store
@@ -127,3 +127,17 @@ def test_fresh_deletes_nothing_if_the_secrets_are_missing(config, assert_fresh_i
 def test_fresh_deletes_nothing_if_a_certificate_is_missing(config, assert_fresh_is_rejected, tmp_path):
     make_certificates(tmp_path / "tls", config.cluster, {1: "127.0.0.1"})
     assert_fresh_is_rejected(replace(config, tls=tmp_path / "tls"), match=r"node-2\.pem")
+
+
+@pytest.mark.parametrize("created", [[1], [1, 2]], ids=["unfinished", "finished"])
+def test_only_an_unfinished_first_start_is_undone(ports, tmp_path, created):
+    config = write_config(tmp_path, ports.take(2))
+    for id in created:
+        node_files.create(config.raft_file(id), config.queue_file(id), node_identity_from_config(config, id, "c0ffee"))
+    undo_unfinished_first_start(config)
+    assert config.nodes_with_files() == ((1, 2) if len(created) == 2 else ())
+
+
+def test_first_start_is_not_undone_if_a_node_has_used_its_files(config):
+    undo_unfinished_first_start(config)
+    assert config.nodes_with_files() == (2,)
