@@ -45,6 +45,8 @@ def is_node_code_loadable(is_cancelled: threading.Event) -> bool:
 def _has_code_changed() -> bool:
     try:
         tried_at = Path(cache_from_source(NODE_SCRIPT)).stat().st_mtime
-        return any(file.stat().st_mtime > tried_at for file in (NODE_SCRIPT, *find_source_files().values()))
+        files = find_source_files().values()
+        directories = {file.parent for file in files}  # They show that a file was renamed or deleted.
+        return any(path.stat().st_mtime > tried_at for path in (NODE_SCRIPT, *files, *directories))
     except FileNotFoundError:
         return True

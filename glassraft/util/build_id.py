@@ -16,7 +16,7 @@ SKIPPED_DIRECTORIES: Final = frozenset(
 def find_source_files() -> dict[str, Path]:
     """Return the source files of the nodes, workers and clients, by their path within the package."""
     package = Path(__file__).parents[1]
-    files = {}
+    files: dict[str, Path] = {}
     for directory, subdirectories, names in package.walk():
         subdirectories[:] = set(subdirectories) - SKIPPED_DIRECTORIES
         prefix = directory.relative_to(package).as_posix()

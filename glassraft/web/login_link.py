@@ -49,7 +49,7 @@ class LoginLink:
     def respond_to_stranger(self, request: Request, has_accounts: bool) -> Response | None:
         """Return the response for a visitor without the cookie, or None if the cluster's accounts are to decide."""
         if request.endpoint == "static":
-            return current_app.make_response(current_app.view_functions["static"](**(request.view_args or {})))
+            return current_app.make_response(current_app.dispatch_request())
         is_link = request.path == _LOGIN_PATH
         token = request.args.get("token", "")
         if is_link and request.method == "POST" and self._use(token):

@@ -197,12 +197,11 @@ def _invariants_badge_width(context: RenderContext) -> float:
     """Return the width of the safety status label, including the gap after it, or 0 if it is not shown."""
     if context.lesson_picture or not (context.shows("details") or context.violated_invariants):
         return 0.0
-    return (
-        context.measure(_invariants_label(context), "strong") + 44 + GAP_AFTER_INVARIANTS_BADGE
-        if context.latest_cluster_model.verdict
-        or (context.model.fold.nodes and not context.latest_cluster_model.is_handler_test)
-        else 0.0
-    )
+    latest = context.latest_cluster_model
+    has_nodes = context.model.fold.nodes or context.features.has_started_nodes  # No button moves after a start.
+    if not latest.verdict and (not has_nodes or latest.is_handler_test):
+        return 0.0
+    return context.measure(_invariants_label(context), "strong") + 44 + GAP_AFTER_INVARIANTS_BADGE
 
 
 def _draw_invariants_badge(context: RenderContext, box: Box) -> DisplayList:
