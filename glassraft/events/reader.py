@@ -4,8 +4,6 @@ Unreadable data is skipped, and described in a list if the caller passes one. A 
 because nodes append to the files that they find. Only the newest run is read.
 """
 
-__lazy_modules__ = ["gzip"]
-
 import contextlib
 import gzip
 import io

@@ -3,8 +3,6 @@
 Without a start mode, a node opens its existing files. arguments.py has an example of each mode.
 """
 
-__lazy_modules__ = ["glassraft.node.accept_damage", "glassraft.node.forced_recovery"]
-
 import argparse
 import sys
 from collections.abc import Iterator

@@ -199,10 +199,10 @@ class NodeService:
     def ping(self) -> dict[str, Any]:
         """Identify this node, its leader and the cluster's members.
 
-        Returns `id`, `pid`, `version`, `build` (a hash of the source), `cluster`, `role`, `term`, `leader_id` (0 if
-        unknown), `nodes` (each member's `[host, port]`) and `repair` (as in `State`). It responds as long as the
-        process runs, even if the disk is stalled. A long-lived client should call it periodically, because all of the
-        nodes that it first knew may be replaced.
+        Returns `id`, `pid`, `version`, `build` (a hash of the queue's source, or empty during the start), `cluster`,
+        `role`, `term`, `leader_id` (0 if unknown), `nodes` (each member's `[host, port]`) and `repair` (as in `State`).
+        It responds as long as the process runs, even if the disk is stalled. A long-lived client should call it
+        periodically, because all of the nodes that it first knew may be replaced.
         """
         server = self._backend.replica.server
         return {

@@ -4,8 +4,6 @@ Job names, results and errors come from users. If printed raw, they could move t
 the screen, reverse the text direction or forge a row in a table.
 """
 
-__lazy_modules__ = ["subprocess"]
-
 import errno
 import io
 import os

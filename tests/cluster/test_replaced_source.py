@@ -46,14 +46,7 @@ ON_REQUEST = {
 """The modules for a backup, a test, an embedded queue, the declaration of a typed task and `--version`."""
 UNLOADED_BY_PROGRAM = {
     # A start mode loads these before the node serves.
-    "node": {
-        "glassraft.lab.real_cluster",
-        "glassraft.node.accept_damage",
-        "glassraft.node.forced_recovery",
-        "glassraft.storage.backup_restore",
-        "glassraft.narration.student_event_descriptions",
-        "glassraft.node.join",
-    },
+    "node": {"glassraft.lab.real_cluster", "glassraft.narration.student_event_descriptions", "glassraft.node.join"},
     # A new job process on Windows loads this.
     "worker": {*ON_REQUEST - {"glassraft.client.backup"}, "glassraft.worker.executors.windows_job_object"},
     # The dashboard runs no task.
