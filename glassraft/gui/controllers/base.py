@@ -6,6 +6,7 @@ from typing import Literal, NoReturn, Protocol, runtime_checkable
 
 from glassraft.errors import GlassraftError
 from glassraft.explanation_types import Answer
+from glassraft.gui.event_sources.base import WorkerStatus
 
 USER_ACTION_TIMEOUT_S = 5.0
 """Seconds for which a user action searches for a leader before it fails."""
@@ -23,6 +24,12 @@ ClusterOperation = NodeOperation | Literal["submit", "set_links", "disturb_links
 
 "set_links" cuts or heals links, "disturb_links" adds delay or loss, and "why" asks why a job is waiting.
 """
+
+WorkerOperation = Literal["kill", "restart", "pause", "resume"]
+"""An operation on one worker. A kill or a pause includes its job processes, as if its host had failed."""
+
+SampleJob = Literal["payment", "idempotent_payment", "failing"]
+"""A job that records a payment in each attempt, one that records it only once, or one that fails and is retried."""
 
 NetworkLink = tuple[int, int]
 """A network link, given as the IDs of its two nodes."""
@@ -73,11 +80,45 @@ class ClusterControls(Protocol):
 
 
 @runtime_checkable
+class WorkerControls(Protocol):
+    """The part of the controls that acts on workers. A failed operation raises `GlassraftError`.
+
+    `can_perform_worker_operation` and `worker_log_path` are called on the window's thread and must return immediately.
+    """
+
+    def can_perform_worker_operation(self, operation: WorkerOperation | Literal["add"], name: str) -> tuple[bool, str]:
+        """Return whether the operation is possible on a worker ("" for "add"), and the reason if not."""
+
+    def perform_worker_operation(self, operation: WorkerOperation, name: str) -> None:
+        """Kill, restart, pause or resume a worker. A killed worker stays dead until it is restarted."""
+
+    def add_worker(self) -> str:
+        """Start one more worker, and return a short status message."""
+
+    def worker_log_path(self, name: str) -> Path | None:
+        """Return the path of a worker's log, or None if it is unknown."""
+
+
+@runtime_checkable
+class SampleJobControls(Protocol):
+    """The part of the controls that submits the jobs of the menu. It is possible whenever "submit" is."""
+
+    def submit_sample_job(self, kind: SampleJob) -> str | None:
+        """Submit one job, and return a short status message or None."""
+
+
+@runtime_checkable
 class LauncherControls(Protocol):
-    """The part of the controls that only a window which starts the nodes' processes has."""
+    """The part of the controls that only a window which starts the cluster's processes has."""
 
     def take_failed_starts(self) -> Mapping[int, str]:
         """Return the reason of each node that has failed to start since the last call, by ID, without blocking."""
+
+    def take_worker_changes(self) -> Sequence[WorkerStatus]:
+        """Return the changes of the launcher's workers since the last call, in order, without blocking.
+
+        The first call reports every worker.
+        """
 
 
 class PendingStart(Protocol):

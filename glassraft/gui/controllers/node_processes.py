@@ -20,6 +20,7 @@ from glassraft.gui.controllers.base import (
     NodeOperation,
 )
 from glassraft.gui.controllers.slow_submitter import SlowSubmitter
+from glassraft.gui.event_sources.base import WorkerStatus
 from glassraft.node.preflight import is_port_in_use
 from glassraft.rpc.leader_client import LeaderClient
 from glassraft.supervisor import ProcessExit, Supervisor
@@ -184,6 +185,9 @@ class NodeProcessControls(AttachedClusterControls):
                 self._reported_exits.add(end)
                 reasons[id] = end.reason
         return reasons
+
+    def take_worker_changes(self) -> Sequence[WorkerStatus]:
+        return []
 
     def add_node(self) -> str:
         """Start a new node, and wait until it serves. Before that, it waits for a leader for a limited time."""

@@ -60,6 +60,17 @@ class NodeConnectionStatus:
     """Whether the process ended before it had begun to serve."""
 
 
+@dataclass(frozen=True, slots=True)
+class WorkerStatus:
+    """A change in a worker's state, and its wall-clock time in seconds."""
+
+    name: str
+    state: Literal["starting", "running", "paused", "killed", "exited", "gone"]
+    since: float
+    is_local: bool = True
+    """False if only the leader's list shows the worker. It is then "running", or "gone" once it is not alive there."""
+
+
 class JobDetails(NamedTuple):
     """A job's task and state, and its result or error as one short line."""
 
@@ -97,7 +108,7 @@ class JobQueueOverview:
     """The index of the last entry that `counts` reflects."""
 
 
-EventBatchOrStatusUpdate = EventBatch | RoutineBatch | NodeConnectionStatus | JobQueueOverview
+EventBatchOrStatusUpdate = EventBatch | RoutineBatch | NodeConnectionStatus | WorkerStatus | JobQueueOverview
 
 _MONOTONIC_TO_WALL_OFFSET_S: Final = time.time() - time.monotonic()
 
