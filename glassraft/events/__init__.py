@@ -1,10 +1,10 @@
 """The event log: what each node did and why, as one JSON object per line in logs/node-N.jsonl.
 
 Start with records.py, which declares every event type. writer.py writes a node's events, reader.py reads them back as
-dictionaries, and merge.py merges the events of several nodes. decoder.py turns them into records, job_changes.py
-decodes the rows of an `apply` event, and gaps.py reports missing events. replay.py rebuilds the cluster's state from
-records, and invariants.py checks Raft's safety properties against that state. tail.py reads and follows the files
-for the `logs` command. launcher_log.py records kills and pauses.
+dictionaries, and merge.py merges the events of several nodes. decoder.py turns them into records, job_changes.py and
+leases.py decode the rows of an `apply` event, and gaps.py reports missing events. replay.py rebuilds the cluster's
+state from records, and invariants.py checks Raft's safety properties against that state. tail.py reads and follows the
+files for the `logs` command. launcher_log.py records kills and pauses.
 """
 
 __lazy_modules__ = [

@@ -25,6 +25,8 @@ LinkFaultRow = tuple[int, int, int, int]
 CauseRow = tuple[int, int, str, str]
 AttemptRow = tuple[int, int]
 MoveRow = tuple[int | str, str, str]
+ClaimRow = tuple[int, int, int, int]
+RenewalRow = tuple[int, str, int, int, int, Sequence[str]]
 
 
 class LogPosition(NamedTuple):
@@ -145,4 +147,8 @@ FIELD_VALIDATORS_BY_TYPE_NAME: Final[Mapping[str, FieldValueType]] = {
     "causes": FieldValueType(Sequence[CauseRow], "[[index, number of job state changes, cause, name], ...]"),
     "attempts": FieldValueType(Sequence[AttemptRow], "[[position in `jobs`, attempt number], ...]"),
     "moves": FieldValueType(Sequence[MoveRow], "[[job ID, old state, new state], ...]"),
+    "claims": FieldValueType(Sequence[ClaimRow], "[[index, number of jobs, end in lease time, length in ms], ...]"),
+    "renewals": FieldValueType(
+        Sequence[RenewalRow], "[[index, worker, token, end in lease time, length in ms, job IDs], ...]"
+    ),
 }

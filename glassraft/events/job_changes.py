@@ -1,7 +1,7 @@
 """The decoding of the changes that applied entries made to jobs. It is done on demand, because they can be many.
 
-Only this module knows the positional lists of an `apply` event, and what the events of older releases lack.
-A fact that an event does not record is None.
+Only this module and leases.py know the positional lists of an `apply` event, and what the events of older releases
+lack. A fact that an event does not record is None.
 """
 
 from collections import Counter
@@ -88,14 +88,25 @@ def merge_apply_events(events: Sequence[records.Apply]) -> records.Apply:
         attempts += [(len(merged["jobs"]) + position, attempt) for position, attempt in event.attempts or ()]
         merged["jobs"] += event.jobs
         merged["causes"] += _read_causes(event)
+        if event.lease_clock_ms is not None:
+            merged["lease_clock_ms"] = event.lease_clock_ms
+    if claims := [row for event in events for row in event.claims]:
+        merged["claims"] = claims
+    if renewals := [row for event in events for row in event.renewals]:
+        merged["renewals"] = renewals
     if "attempts" in merged:
         merged["attempts"] = attempts
     return records.Apply.wrap(merged)
 
 
-def rename_jobs(event: records.Apply, rename: Callable[[str], str]) -> None:
-    """Replace each job ID in an `apply` event with the name that `rename` returns for it."""
+def rename_jobs(event: records.Apply | records.AttemptEvent, rename: Callable[[str], str]) -> None:
+    """Replace each job ID in an event with the name that `rename` returns for it."""
+    if isinstance(event, records.AttemptEvent):
+        event.job = rename(event.job)
+        return
     vars(event)["jobs"] = [[rename(str(job)), before, after] for job, before, after in event.jobs]
+    if event.renewals:
+        vars(event)["renewals"] = [[*lease, list(map(rename, jobs))] for *lease, jobs in event.renewals]
 
 
 def _decode_job_changes(event: records.Apply, skipped: int) -> Iterator[JobChange]:

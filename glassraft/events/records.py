@@ -13,6 +13,7 @@ from glassraft.events.field_types import (
     AppendedEntry,
     AttemptRow,
     CauseRow,
+    ClaimRow,
     ConfigurationRow,
     LinkFaultRow,
     LogIndexes,
@@ -20,6 +21,7 @@ from glassraft.events.field_types import (
     NodeIds,
     PeerProgress,
     RaftRole,
+    RenewalRow,
     ReplayedRepair,
     SameTermEntryRange,
 )
@@ -191,6 +193,21 @@ class Fault(EventRecord, name="fault"):
         return False
 
 
+class WorkerProcess(EventRecord, name="worker"):
+    """The launcher or a scenario's script acted on a worker, or the worker's process exited.
+
+    It occurs only in recordings of scenarios and in launcher.jsonl, and does not concern the node in `node`.
+    """
+
+    worker: Annotated[str, "the worker's name"]
+    kind: Annotated[str, '"start", "kill", "exit", "pause" or "resume"']
+    text: Annotated[str, "the reason for an exit"] = ""
+
+    @property
+    def is_sign_of_life(self) -> bool:
+        return False
+
+
 class LabCall(EventRecord, name="lab_call"):
     """A student's handler called this method. It occurs only in the runs that the lab's grader records."""
 
@@ -335,6 +352,49 @@ class Apply(AppliedRange, name="apply"):
         ' or "crash" for such a failure',
     ] = ()
     attempts: Annotated[Sequence[AttemptRow] | None, "the attempt of each job that had failed before"] = None
+    lease_clock_ms: Annotated[
+        int | None, "lease time after the last entry, if a job is running or these entries ended an attempt"
+    ] = None
+    claims: Annotated[Sequence[ClaimRow], "the leases of the jobs that were claimed, in the order of `jobs`"] = ()
+    renewals: Annotated[Sequence[RenewalRow], "the leases that a renewal or a cancellation request changed"] = ()
+
+
+class AttemptEvent(EventRecord):
+    """A fact about one attempt of a job. Every node writes it after the `apply` event of its entry."""
+
+    index: Annotated[int, "the index of the entry"]
+    job: Annotated[str, "the job's ID"]
+    worker: Annotated[str, 'the worker that claimed the job for this attempt, or "" if that is not known']
+    token: Annotated[int, "the attempt's fencing token"]
+    others: Annotated[int, "the number of further such events of this entry, which are not written"] = 0
+
+
+class LeaseExpired(AttemptEvent, name="lease_expired"):
+    """An applied entry ended an attempt because its lease had expired."""
+
+    state: Annotated[str, "the job's new state"]
+
+
+class Rejected(AttemptEvent, name="rejected"):
+    """The state machine rejected a worker's report or renewal, because its fencing token was not valid.
+
+    A renewal that merely arrives after the same attempt's own report has no such event.
+    """
+
+    op: Annotated[str, '"Complete", "Fail", "Release" or "Extend"']
+    current_token: Annotated[int, "the token of the job's latest claim, or 0 if there is none"]
+    current_worker: Annotated[str, 'the worker of that claim, or ""']
+    state: Annotated[str, 'the job\'s state, or "" if it does not exist']
+
+
+class Payment(AttemptEvent, name="payment"):
+    """An attempt of a sample task reported its ledger, in the progress note `payments=N` or `payments=N skipped=1`.
+
+    No other progress note is logged.
+    """
+
+    count: Annotated[int, "the number of payments that the ledger has for this job"]
+    skipped: Annotated[bool, "whether this attempt paid nothing, because the job had already paid"]
 
 
 class CustomCommand(EventRecord, name="command"):

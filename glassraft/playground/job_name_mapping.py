@@ -7,7 +7,7 @@ from pathlib import Path
 
 from glassraft.events import Event, decode_event
 from glassraft.events.job_changes import decode_apply, rename_jobs
-from glassraft.events.records import Apply, EventRecord
+from glassraft.events.records import Apply, AttemptEvent, EventRecord
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.commands import commands, records
 from glassraft.playground.client_responses import ClientResponse
@@ -98,7 +98,7 @@ class ScenarioWithJobNames(Scenario):
 
     def decode_with_job_names(self, event: Event) -> EventRecord:
         record = decode_event(event)
-        if isinstance(record, Apply):
+        if isinstance(record, Apply | AttemptEvent):
             rename_jobs(record, lambda id: self._look_up_job_name(record.node, id))
         return record
 

@@ -7,7 +7,9 @@ need no I/O or clock reading, so they are cheap enough to update for every messa
 from collections import Counter
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, field
+from itertools import groupby
 from json.encoder import encode_basestring_ascii
+from operator import itemgetter
 from typing import Any
 
 from glassraft.events.writer import EventWriter
@@ -183,8 +185,9 @@ class EventRecorder:
         jobs = ",".join(_encode_job_transitions(outcomes))
         causes = ",".join(_encode_causes(entries, outcomes))
         attempts = ",".join(_encode_later_attempts(outcomes))
+        leases = _encode_leases(entries, outcomes)
         indexes = f'"first":{entries[0].index},"last":{entries[-1].index}'
-        encoded = f'{{{indexes},"jobs":[{jobs}],"causes":[{causes}],"attempts":[{attempts}]}}'
+        encoded = f'{{{indexes},"jobs":[{jobs}],"causes":[{causes}],"attempts":[{attempts}]{leases}}}'
         self.writer.write_encoded("apply", self._term(), encoded)
         for entry, outcome in zip(entries, outcomes, strict=True):
             if command := describe_custom_command(entry, outcome):
@@ -240,6 +243,27 @@ def _encode_later_attempts(outcomes: Sequence[EntryApplyResult]) -> list[str]:
         for _, numbers in outcome.removed:
             start += len(numbers)
     return fragments
+
+
+def _encode_leases(entries: Sequence[Entry], outcomes: Sequence[EntryApplyResult]) -> str:
+    """Return the optional fields about leases as a JSON fragment. Neighbouring jobs with the same lease share a row."""
+    if not any(outcome.has_leases for outcome in outcomes):
+        return ""
+    claims, renewals = [], []
+    for entry, outcome in zip(entries, outcomes, strict=True):
+        now_ms = outcome.lease_clock_ms
+        for until_ms, equal_ends in groupby(outcome.claimed_until_ms):
+            claims.append(f"[{entry.index},{len(list(equal_ends))},{until_ms},{until_ms - now_ms}]")
+        for (worker, token, until_ms), group in groupby(outcome.renewals, itemgetter(0, 1, 2)):
+            lease = f"{encode_basestring_ascii(worker or '')},{token},{until_ms},{until_ms - now_ms}"
+            jobs = '","'.join([ids.format_job_id(job) for *_, job in group])
+            renewals.append(f'[{entry.index},{lease},["{jobs}"]]')
+    fragment = f',"lease_clock_ms":{outcomes[-1].lease_clock_ms}'
+    if claims:
+        fragment += f',"claims":[{",".join(claims)}]'
+    if renewals:
+        fragment += f',"renewals":[{",".join(renewals)}]'
+    return fragment
 
 
 def _summarise_log_entries(entries: Sequence[Entry]) -> list[list[Any]]:

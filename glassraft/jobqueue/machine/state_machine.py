@@ -41,7 +41,14 @@ from glassraft.jobqueue.machine.state_machine_versions import (
     STATE_MACHINE_V5,
     STATE_MACHINE_V8,
 )
-from glassraft.jobqueue.machine.store import NEXT_LEASE_EXPIRY_SQL, Job, PeriodicScheduleEvent, Rejection, Store
+from glassraft.jobqueue.machine.store import (
+    NEXT_LEASE_EXPIRY_SQL,
+    Job,
+    LeaseRenewal,
+    PeriodicScheduleEvent,
+    Rejection,
+    Store,
+)
 from glassraft.jobqueue.machine.workflows import job_batches
 
 TICK_INTERVAL_WHILE_JOBS_RUN_MS: Final = 1_000
@@ -74,7 +81,7 @@ class EntryApplyResult:
     transitions: list[tuple[int, str, str]]
     schedule_events: Sequence[PeriodicScheduleEvent] = ()
     events: Sequence[tuple[str, dict[str, Any]]] = ()
-    """Events about job batches and bulk operations to write to the event log, as (event name, fields)."""
+    """Events about job batches, bulk operations and attempts to write to the event log, as (event name, fields)."""
     rows_read: int = 0
     executed_index: int = 0
     """Index of the log entry that executed the command. For a duplicate, this is the index of the original."""
@@ -86,6 +93,13 @@ class EntryApplyResult:
     """The `full` rejection of the command, or of one of its jobs."""
     later_attempts: Sequence[tuple[int, int]] = ()
     """(Position in `transitions`, number of the current or next attempt), for the jobs that had failed before."""
+    lease_clock_ms: int = 0
+    """Lease time after the entry."""
+    has_leases: bool = False
+    """Whether a job was running before the entry or is running after it."""
+    claimed_until_ms: Sequence[int] = ()
+    """The end of the lease of each job that the entry claimed, in lease time and in the order of `transitions`."""
+    renewals: Sequence[LeaseRenewal] = ()
 
 
 def count_job_ids_needed(op: str, arguments: Mapping[str, Any]) -> int:
@@ -256,6 +270,7 @@ class StateMachine:
         if index != store.index + 1:
             raise OutOfOrderEntry(f"cannot apply entry {index} out of order: lastApplied is {store.index}")
         store.begin_log_entry(index, term)
+        had_running_jobs = self.has_running_jobs
         if kind == "noop":
             self._apply_noop(command)
             response: dict[str, Any] | Rejection | None = None
@@ -291,6 +306,10 @@ class StateMachine:
             store.causes,
             limit,
             store.later_attempts,
+            store.job_lease_clock_ms,
+            had_running_jobs or self.has_running_jobs,
+            store.claimed_until_ms,
+            store.renewals,
         )
 
     def flush(self) -> None:

@@ -21,7 +21,7 @@ from glassraft.jobqueue import ids
 from glassraft.jobqueue.commands.job_options import WITHOUT
 from glassraft.jobqueue.commands.records import Claim, Completion, Failure, Outcome, Renewal
 from glassraft.jobqueue.machine.dispatch import prefetch, queue_partitions, queues
-from glassraft.jobqueue.machine.jobs import attempt_limits, debounce, declared_options, unique_keys
+from glassraft.jobqueue.machine.jobs import attempt_events, attempt_limits, debounce, declared_options, unique_keys
 from glassraft.jobqueue.machine.jobs.backoff import (
     DEFAULT_BASE_MS,
     DEFAULT_CAP_MS,
@@ -85,13 +85,17 @@ def claim_jobs(store: Store, arguments: dict[str, Any]) -> dict[str, Any]:
         changed = declared_options.apply(store, jobs, claim.options)
         jobs = [changed.get(job.id, job) for job in jobs]
     rows = []
+    lease_ends_ms = []
     for job, n in zip(
         jobs, store.record_job_state_transition(jobs, "taken", RUNNING, token=token, worker=claim.worker), strict=True
     ):
         cap_ms = _lease_cap_ms(store, job)
         until_ms = _lease_expiry_ms(store, job, claim.lease_ms, cap_ms)
-        store.record_timer_due_time(until_ms + store.lease_gap_ms)
+        lease_ends_ms.append(until_ms)
         rows.append((token, claim.worker, job.attempt + 1, store.now_ms, until_ms, cap_ms, n, job.id))
+    if jobs:
+        store.record_timer_due_time(min(lease_ends_ms) + store.lease_gap_ms)
+    store.claimed_until_ms = lease_ends_ms
     store.write_rows("job taken", rows)
     _mark(store, extra_jobs, PREFETCHED)
     if claim.start:
@@ -170,7 +174,7 @@ def extend_job_leases(store: Store, arguments: dict[str, Any]) -> dict[str, Any]
     for job_id, renewal in zip(job_ids, renewals, strict=True):
         job = jobs.get(job_id)
         if job is None or not is_fencing_token_valid(store, job, renewal.token):
-            responses.append(_reject_fencing_token(renewal.job, job, renewal.token))
+            responses.append(_reject_fencing_token(store, "Extend", renewal.job, job, renewal.token))
             continue
         if (changed := _with_declared_attempts(store, job, renewal.max_attempts)) is not job:
             store.write_rows("job max attempts", [(changed.max_attempts, job.id)])
@@ -179,7 +183,10 @@ def extend_job_leases(store: Store, arguments: dict[str, Any]) -> dict[str, Any]
         until_ms = _lease_expiry_ms(store, job, arguments["lease_ms"], job.lease_cap_ms)
         until_ms = max(until_ms, job.lease_until_ms or 0)
         fraction, note = renewal.progress or (None, None)
+        if note:
+            attempt_events.record_payment(store, job.id, renewal.token, note)
         rows.append((until_ms, fraction, note, job.id))
+        store.renewals.append((job.worker, job.token, until_ms, job.id))
         response = {"job": renewal.job, "ok": True, "lease_until_ms": until_ms + store.lease_gap_ms}
         if job.cancel_requested_ms is not None:
             response["cancel_requested"] = True
@@ -212,6 +219,7 @@ def request_cancellation(store: Store, job: Job) -> None:
     store.write_rows("job told to stop", [(store.now_ms, until_ms, cap_ms, n, job.id)])
     if until_ms is not None:
         store.record_timer_due_time(until_ms + store.lease_gap_ms)
+        store.renewals.append((job.worker, job.token, until_ms, job.id))
 
 
 def _earlier_time(one_ms: int | None, other_ms: int | None) -> int | None:
@@ -265,6 +273,9 @@ def record_run_times_and_progress(store: Store, outcomes: Sequence[Outcome]) -> 
         store.write_rows("job start time", rows)
     if store.is_version_at_least(STATE_MACHINE_V6):
         reports = [(*each.progress, ids.parse_job_id(each.job), each.token) for each in outcomes if each.progress]
+        for _, note, job_id, token in reports:
+            if note:
+                attempt_events.record_payment(store, job_id, token, note)
         store.write_rows("job progress", reports)
 
 
@@ -371,7 +382,8 @@ def handle_expired_lease(store: Store, job: Job) -> None:
     worker = f"(worker {job.worker})"
     if store.rules.attempt_ends_cancelled(job.cancel_requested_ms, "lease_expired"):
         error = f"lease expired {worker}"
-        end_attempt(store, job, "cancelled", CANCELLED, failures=job.failures, error=error)
+        after = CANCELLED
+        end_attempt(store, job, "cancelled", after, failures=job.failures, error=error)
     elif not store.rules.expiry_counts_as_failure(is_start_recorded=job.is_start_recorded):
         consecutive = job.never_started + 1
         after, error = READY, None
@@ -383,9 +395,10 @@ def handle_expired_lease(store: Store, job: Job) -> None:
         end_attempt(store, job, "never_started", after, error=error, **counters)
     elif job.timeout_ms is not None and job.lease_until_ms == job.lease_cap_ms:
         seconds = f"{job.timeout_ms / 1000:g}"
-        fail_attempt(store, job, "timed_out", f"timed out: it ran longer than {seconds} s {worker}")
+        after = fail_attempt(store, job, "timed_out", f"timed out: it ran longer than {seconds} s {worker}")
     else:
-        fail_attempt(store, job, "lease_expired", f"lease expired {worker}")
+        after = fail_attempt(store, job, "lease_expired", f"lease expired {worker}")
+    attempt_events.record_expiry(store, job, after)
 
 
 def mark_as_suspect(store: Store, job: Job) -> None:
@@ -498,10 +511,11 @@ def respond_to_stale_token(store: Store, event: str, outcome: Outcome, job: Job 
         ended = store.read(ATTEMPT_OUTCOME_SQL, (job.id, outcome.token, event)).fetchone()
         if ended is not None:
             return {"job": outcome.job, "ok": True, "state": ended[0]}
-    return _reject_fencing_token(outcome.job, job, outcome.token)
+    return _reject_fencing_token(store, outcome.op, outcome.job, job, outcome.token)
 
 
-def _reject_fencing_token(id_string: str, job: Job | None, token: int) -> dict[str, Any]:
+def _reject_fencing_token(store: Store, op: str, id_string: str, job: Job | None, token: int) -> dict[str, Any]:
+    attempt_events.record_rejection(store, op, ids.parse_job_id(id_string), job, token)
     if job is None:
         code_name, message = "not_found", f"there is no job {id_string}"
     elif token <= job.token:
