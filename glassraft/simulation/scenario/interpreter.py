@@ -28,10 +28,12 @@ from glassraft.simulation.scenario.commands import (
     messages,
     named_maps,
     nodes,
+    workers,
 )
 from glassraft.simulation.scenario.commands.clients import ScriptedClient
 from glassraft.simulation.scenario.commands.initial_state import InitialNodeState
 from glassraft.simulation.scenario.figure_2_subset import STUDENT_SCRIPT_COMMENT, reject_extensions
+from glassraft.simulation.scenario.scripted_worker import ScriptedWorker
 from glassraft.simulation.scenario.syntax import COMMANDS, ScenarioError, parse_choice, parse_node_id
 from glassraft.simulation.scenario.world import ScenarioWorld
 from glassraft.simulation.transcript_format import format_client_result, format_message, format_trace_event
@@ -46,6 +48,7 @@ COMMAND_MODULES: Final = (
     disks,
     messages,
     clients,
+    workers,
     named_maps,
     job_and_queue_admin,
     inspection,
@@ -127,6 +130,9 @@ class Scenario:
         """Task names of the running jobs and of the ready jobs that the queue initially contains."""
         self.request_counts: Counter[tuple[int, str]] = Counter()
         """The number of requests that were sent, by node and label."""
+        self.workers: dict[str, ScriptedWorker] = {}
+        self.ledger: Counter[str] = Counter()
+        """The number of payments by job ID. Like a bank's, this record is outside the cluster."""
         self._actors: dict[str, ScriptedClient] = {}
         self._violated_properties: set[str] = set()
         self._pending_comment: list[str] = []
@@ -202,6 +208,8 @@ class Scenario:
         self._world = make_world()
         self.is_quiet, self.shown = False, set()
         self._actors.clear()
+        self.workers.clear()
+        self.ledger.clear()
         self.given.clear()
         self.held_jobs = ((), ())
         self._violated_properties.clear()
@@ -242,12 +250,6 @@ class Scenario:
     def person(self, name: str) -> ScriptedClient:
         """Return the client or worker called `name`, creating it on first use."""
         return self._actors.setdefault(name, ScriptedClient(name))
-
-    def find_worker_with_job(self, name: str) -> ScriptedClient | None:
-        """Return the worker called `name` if it has claimed a job. A node with the same name takes precedence."""
-        worker = self._actors.get(name)
-        is_node = any(name == f"n{id}" for id in self.world.nodes)
-        return worker if worker is not None and worker.claimed_job is not None and not is_node else None
 
     @contextmanager
     def silence(self) -> Iterator[None]:

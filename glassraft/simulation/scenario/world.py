@@ -142,6 +142,11 @@ class ScenarioWorld(World):
                 node.event_writer.write("remark", node.server.current_term, text=text)
                 return
 
+    def record_worker_event(self, worker: str, kind: str) -> None:
+        """Write a change of a worker's process to a node's event file, because a worker has none of its own."""
+        node = min(self.nodes.values(), key=lambda each: each.replica is None)
+        node.record_event("worker", worker=worker, kind=kind)
+
     def record_cut_network_links(self) -> None:
         """Record the cut network links in the event file of each running node whose links changed, as real nodes do."""
         cut = set(self.network.cut_links)

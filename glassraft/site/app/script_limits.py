@@ -26,7 +26,8 @@ ALLOWED_COMMANDS: Final = frozenset(
         "crash", "unplug", "restart", "machine", "pause", "resume",
         "stall", "unstall", "empty", "damage", "scrub", "repair", "copy", "restore",
         "cut", "heal", "hold", "release", "drop", "duplicate", "aside", "flow", "reorder",
-        "propose", "submit", "post", "late", "again", "map", "read", "take", "extend", "complete", "fail", "return",
+        "propose", "submit", "post", "late", "again", "map", "read",
+        "workers", "take", "extend", "pay", "complete", "fail", "return",
         "add", "remove", "transfer", "cancel", "retry", "purge", "limit", "plan",
         "quiet", "show", "logs", "jobs", "refusals",
     }
@@ -36,6 +37,7 @@ ALLOWED_COMMANDS: Final = frozenset(
 MAX_LINES: Final = 1_500
 MAX_LINE_LENGTH: Final = 1_000
 MAX_NODES: Final = 9
+MAX_WORKERS: Final = 50
 MAX_RUN_S: Final = 120
 """Total simulated seconds of all `run` commands, during which timers fire, and also of all `play` commands."""
 MAX_WAIT_S: Final = 86_400
@@ -71,6 +73,7 @@ def check_steps(steps: Iterable[str]) -> None:
     for name, limit in (("run", MAX_RUN_S), ("play", MAX_RUN_S), ("wait", MAX_WAIT_S)):
         seconds = sum(_size(word) for words in commands if words[0] == name for word in words[1:])
         _require_at_most(seconds, limit, f"seconds in `{name}` commands")
+    _require_at_most(sum(len(words) - 1 for words in commands if words[0] == "workers"), MAX_WORKERS, "workers")
     submissions = [words for words in commands if words[0] in ("propose", "submit", "post", "map", "holds")]
     job_count = sum(max(1, len(words) - 2) for words in submissions)
     _require_at_most(job_count, MAX_JOBS, "jobs")

@@ -1,10 +1,10 @@
-"""Scenario commands for the requests of clients, workers and operators.
+"""Scenario commands for the requests of clients and operators.
 
 The session ID of a client or worker is derived from its name. Unlike the real client library, these actors never
 retry automatically: each retry is a command in the script.
 """
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from hashlib import sha256
 from typing import TYPE_CHECKING, Any, Final, Literal
@@ -12,12 +12,9 @@ from typing import TYPE_CHECKING, Any, Final, Literal
 from glassraft.errors import BadArgument
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.commands import commands
-from glassraft.jobqueue.commands.job_options import DEFAULT_QUEUE
 from glassraft.replica.loop_inputs import (
-    CommandApplied,
     CommandRequest,
     Input,
-    JobClaimRequest,
     LeadershipTransferRequest,
     MembershipChangeRequest,
     ReadRequest,
@@ -49,14 +46,12 @@ NO_RETRY_BACKOFF: Final = {"base_ms": 0, "factor": 1_000, "cap_ms": 0}
 
 @dataclass(slots=True)
 class ScriptedClient:
-    """The state of a scripted client or worker: its session, last request and claimed job."""
+    """The session of a scripted client or worker, and its last submission."""
 
     name: str
     sequence_number: int = 0
     last_request: tuple[str, str, str] = _NO_REQUEST
     """Operation, encoded arguments and transcript label of the client's latest submission."""
-    claimed_job: tuple[str, int] | None = None
-    """ID and fencing token of the job that the worker claimed last."""
     delayed_request: tuple[str, str, str, int] | None = None
     """Operation, arguments, label and sequence number of a submission that is delayed in the network."""
     session_count: int = 1
@@ -76,15 +71,14 @@ class ScriptedClient:
 
 
 class TranscriptResponseWriter:
-    """A response handle that writes a node's response to the transcript, and stores a claimed job in `actor`."""
+    """A response handle that writes a node's response to the transcript."""
 
-    def __init__(self, scenario: "Scenario", node: "Node", label: str, actor: ScriptedClient | None = None) -> None:
+    def __init__(self, scenario: "Scenario", node: "Node", label: str) -> None:
         self._scenario = scenario
         self._node = node
         self._label = label
         scenario.request_counts[node.id, label] += 1
         self._number = scenario.request_counts[node.id, label]
-        self._actor = actor
         self._committed_before = scenario.world.checks.commit_index
         self.result: RequestResult | None = None
 
@@ -92,12 +86,11 @@ class TranscriptResponseWriter:
         """Write the response to the transcript. The node calls this once, from its Raft loop."""
         self._scenario.world.report_client_response(self._node, self._label, result, self._committed_before)
         self.result = result
-        claims = []
-        if self._actor is not None and isinstance(result, CommandApplied) and result.outcome.response:
-            claims = result.outcome.response["jobs"]
-            for job, token in claims:
-                self._actor.claimed_job, self._actor.is_session_logged = (job, token), True
-        self._scenario.record_response(self._node, self._label, self._number, result, claims)
+        self._scenario.record_response(self._node, self._label, self._number, result, self._list_claims(result))
+
+    def _list_claims(self, result: RequestResult) -> Sequence[tuple[str, int]]:
+        """Return the ID and the fencing token of each job that the response gives to a worker."""
+        return ()
 
 
 # Clients
@@ -218,7 +211,7 @@ def _send_in_client_session(
 ) -> None:
     """Send a request in the client's session, declaring that the client will not resend any earlier request."""
     session = client.session_id
-    _send_request(
+    send_request(
         scenario,
         node_name,
         label,
@@ -228,90 +221,13 @@ def _send_in_client_session(
 
 def send_command_without_session(scenario: "Scenario", node_name: str, op: str, arguments: str) -> None:
     """Send a queue command to a node without a client session, labelled with its operation name."""
-    _send_request(scenario, node_name, f"the {op}", lambda completion: CommandRequest(op, arguments, completion))
+    send_request(scenario, node_name, f"the {op}", lambda completion: CommandRequest(op, arguments, completion))
 
 
 @scenario_command("read n1 r", help="request a linearizable read from node n1, labelled r in the transcript")
 def request_read(scenario: "Scenario", args: list[str]) -> None:
     check_arg_count(args, 2, 2)
-    _send_request(scenario, args[0], args[1], ReadRequest)
-
-
-# Workers
-
-
-@scenario_command(
-    "take w1 n1 [lease=2] [jobs=2]",
-    help="claim jobs (default 1) for worker w1 from node n1, with a lease in seconds (default 2)",
-)
-def claim_jobs(scenario: "Scenario", args: list[str]) -> None:
-    check_arg_count(args, 2, 4)
-    worker = scenario.person(args[0])
-    worker.prepare_job_claim()
-    settings = parse_options(args[2:])
-    lease_s = parse_positive_float(settings.pop("lease", "2"), "lease")
-    jobs = parse_positive_int(settings.pop("jobs", "1"), "jobs")
-    if settings:
-        raise ScenarioError(f"unknown option {next(iter(settings))!r}; choose from lease, jobs")
-    arguments = commands.check_claim_jobs_command(worker.name, [DEFAULT_QUEUE], jobs, int(lease_s * 1000))
-    [node] = scenario.running(args[1:2])
-    completion, sequence_number = (
-        TranscriptResponseWriter(scenario, node, f"{worker.name}'s Take", worker),
-        worker.sequence_number,
-    )
-    command = CommandRequest("Take", arguments, completion, worker.session_id, sequence_number, sequence_number)
-    scenario.world.process_inputs(node, [JobClaimRequest(command, (DEFAULT_QUEUE,), jobs, node.clock.monotonic())])
-
-
-@scenario_command(
-    "extend w1 n1 [attempts=1]",
-    help="ask node n1 to extend the lease on worker w1's job by two seconds, and send its task's max_attempts",
-)
-def extend_job_lease(scenario: "Scenario", args: list[str]) -> None:
-    has_attempts = len(args) == 3 and args[2].startswith("attempts=")
-    worker, job, token = _get_worker_and_job(scenario, args[:2] if has_attempts else args)
-    declared = parse_positive_int(args[2].removeprefix("attempts="), "attempts") if has_attempts else None
-    arguments = commands.check_extend_leases_command(worker.name, [[job, token, None, None, declared]], 2_000)
-    _send_worker_request(scenario, args, "Extend", arguments)
-
-
-@scenario_command(
-    "complete w1 n1 [result=ok]",
-    help="report to node n1 that worker w1 has completed its job; the default result is the worker's name",
-)
-def complete_job(scenario: "Scenario", args: list[str]) -> None:
-    has_result = len(args) == 3 and args[2].startswith("result=")
-    worker, job, token = _get_worker_and_job(scenario, args[:2] if has_result else args)
-    result = args[2].removeprefix("result=") if has_result else worker.name
-    _send_worker_request(scenario, args, "Complete", commands.check_complete_jobs_command([[job, token, result]]))
-
-
-@scenario_command("fail w1 n1", help="report to node n1 that worker w1's job has failed")
-def fail_job(scenario: "Scenario", args: list[str]) -> None:
-    _, job, token = _get_worker_and_job(scenario, args)
-    _send_worker_request(
-        scenario, args, "Fail", commands.check_fail_jobs_command([[job, token, "it went wrong", "", True]])
-    )
-
-
-@scenario_command("return w1 n1", help="ask node n1 to release worker w1's job, so that another worker can claim it")
-def release_job(scenario: "Scenario", args: list[str]) -> None:
-    _, job, token = _get_worker_and_job(scenario, args)
-    _send_worker_request(scenario, args, "Release", commands.check_release_jobs_command([[job, token, 0]]))
-
-
-def _get_worker_and_job(scenario: "Scenario", args: list[str]) -> tuple[ScriptedClient, str, int]:
-    check_arg_count(args, 2, 2)
-    worker = scenario.person(args[0])
-    if worker.claimed_job is None:
-        raise ScenarioError(f"{worker.name} has not claimed a job: use `take` first")
-    return worker, *worker.claimed_job
-
-
-def _send_worker_request(scenario: "Scenario", args: list[str], op: str, arguments: str) -> None:
-    """Send a worker's request about its job. No client session is needed: the fencing token makes it idempotent."""
-    label = f"{args[0]}'s {op}"
-    _send_request(scenario, args[1], label, lambda completion: CommandRequest(op, arguments, completion))
+    send_request(scenario, args[0], args[1], ReadRequest)
 
 
 # Operators
@@ -332,7 +248,7 @@ def _request_membership_change(scenario: "Scenario", args: list[str], change: Li
     [server] = scenario.nodes(args[1:])
     address = scenario.world.addresses[server.id] if change == "add" else None
     label = f"{change} {args[1]}"
-    _send_request(
+    send_request(
         scenario, args[0], label, lambda completion: MembershipChangeRequest(change, server.id, completion, address)
     )
 
@@ -341,10 +257,10 @@ def _request_membership_change(scenario: "Scenario", args: list[str], change: Li
 def transfer_leadership(scenario: "Scenario", args: list[str]) -> None:
     check_arg_count(args, 1, 2)
     target = parse_node_id(args[1]) if len(args) == 2 else None
-    _send_request(scenario, args[0], "the transfer", lambda completion: LeadershipTransferRequest(completion, target))
+    send_request(scenario, args[0], "the transfer", lambda completion: LeadershipTransferRequest(completion, target))
 
 
-def _send_request(
+def send_request(
     scenario: "Scenario", node_name: str, label: str, make_input: Callable[[TranscriptResponseWriter], Input]
 ) -> None:
     """Send the request that `make_input` builds to a node. `label` identifies its response in the transcript."""

@@ -4,6 +4,7 @@ import math
 from typing import TYPE_CHECKING
 
 from glassraft.raft.extensions.snapshots import request_snapshot_creation
+from glassraft.simulation.scenario.commands.workers import control_workers
 from glassraft.simulation.scenario.syntax import (
     ScenarioError,
     check_arg_count,
@@ -77,16 +78,13 @@ def play_for_seconds(scenario: "Scenario", args: list[str]) -> None:
     "crash n1 n2",
     "crash w1",
     "crash n1 before send [3]",
-    help="kill nodes or a worker now, or one node just before its next (here third) action of a kind, such as send",
+    help="kill nodes or workers now, or one node just before its next (here third) action of a kind, such as send",
 )
 def crash_nodes(scenario: "Scenario", args: list[str]) -> None:
     check_arg_count(args, 1)
     if "before" in args:
         return _set_crash_point(scenario, args)
-    if len(args) == 1 and (worker := scenario.find_worker_with_job(args[0])):
-        worker.claimed_job = None  # The queue notices nothing until the job's lease expires.
-        return
-    for node in scenario.running(args):
+    for node in scenario.running(control_workers(scenario, "kill", args)):
         scenario.world.kill_node(node, power=False)
 
 
@@ -106,10 +104,10 @@ def cut_power(scenario: "Scenario", args: list[str]) -> None:
         scenario.world.kill_node(node, power=True)
 
 
-@scenario_command("restart n1 n2", help="restart the given nodes from the state on their disks")
+@scenario_command("restart n1 n2 w1", help="restart nodes from the state on their disks, or workers without their jobs")
 def restart_nodes(scenario: "Scenario", args: list[str]) -> None:
     check_arg_count(args, 1)
-    for node in scenario.nodes(args):
+    for node in scenario.nodes(control_workers(scenario, "restart", args)):
         if node.replica is not None:
             raise ScenarioError(f"n{node.id} is already running")
         scenario.require_not_waiting(node)
@@ -125,20 +123,21 @@ def add_spare_node(scenario: "Scenario", args: list[str]) -> None:
     scenario.world.add_spare_node()
 
 
-@scenario_command("pause n1", help="suspend the node's process, leaving its connections open")
+@scenario_command("pause n1 w1", help="suspend the processes of nodes or workers, leaving their connections open")
 def pause_nodes(scenario: "Scenario", args: list[str]) -> None:
     check_arg_count(args, 1)
-    for node in scenario.running(args):
+    for node in scenario.running(control_workers(scenario, "pause", args)):
         node.paused = True
         node.record_event("fault", kind="pause")
 
 
 @scenario_command(
-    "resume n1", help="resume a paused node, which then processes everything that arrived during the pause"
+    "resume n1 w1",
+    help="resume paused nodes or workers; a node then processes everything that arrived during the pause",
 )
 def resume_nodes(scenario: "Scenario", args: list[str]) -> None:
     check_arg_count(args, 1)
-    for node in scenario.running(args):
+    for node in scenario.running(control_workers(scenario, "resume", args)):
         if not node.paused:
             raise ScenarioError(f"n{node.id} is not paused")
         node.paused = False
