@@ -7,7 +7,7 @@ from heapq import heappop, heappush, heapreplace
 from typing import NamedTuple
 
 from glassraft.events import EventRecord, records
-from glassraft.gui.event_sources.base import EventBatch, NodeConnectionStatus
+from glassraft.gui.event_sources.base import EventBatch, NodeConnectionStatus, WorkerStatus
 from glassraft.gui.event_sources.routine_batches import RoutineBatch
 
 CLOCK_SKEW_TOLERANCE_S = 1.0
@@ -17,12 +17,15 @@ MAX_EVENT_DELIVERY_DELAY_S = 10.0
 CLOCK_SKEW_SAMPLE_COUNT = 3
 """Number of consecutive poll responses that must seem late before the delay is attributed to clock skew."""
 
+_QUEUE_OF_WORKERS = 0
+"""The key under which the statuses of workers are buffered. No node has this ID."""
+
 
 class BufferedItem(NamedTuple):
-    """A buffered event, batch of events or node status, with its wall-clock time in seconds."""
+    """A buffered event, batch of events or status, with its wall-clock time in seconds."""
 
     at: float
-    item: EventRecord | RoutineBatch | NodeConnectionStatus
+    item: EventRecord | RoutineBatch | NodeConnectionStatus | WorkerStatus
 
 
 class ReorderBuffer:
@@ -41,10 +44,11 @@ class ReorderBuffer:
         """The time of the oldest buffered item, or None if the buffer is empty."""
         return self._heap[0][0] if self._heap else None
 
-    def put(self, item: EventBatch | RoutineBatch | NodeConnectionStatus) -> None:
-        rows = self._queues.setdefault(item.node, deque())
+    def put(self, item: EventBatch | RoutineBatch | NodeConnectionStatus | WorkerStatus) -> None:
+        id = _QUEUE_OF_WORKERS if isinstance(item, WorkerStatus) else item.node
+        rows = self._queues.setdefault(id, deque())
         was_waiting = bool(rows)
-        if isinstance(item, NodeConnectionStatus):
+        if isinstance(item, NodeConnectionStatus | WorkerStatus):
             rows.append(BufferedItem(item.since, item))
         elif isinstance(item, RoutineBatch):
             rows.append(BufferedItem(item.last_ts, item))
@@ -54,7 +58,7 @@ class ReorderBuffer:
             events = map(self._to_local_time, item.events)
             rows.extend(BufferedItem(self.assign_display_time(event, latest), event) for event in events)
         if rows and not was_waiting:
-            heappush(self._heap, _heap_key(rows, item.node))
+            heappush(self._heap, _heap_key(rows, id))
 
     def pop_due_event(self, now: float) -> tuple[BufferedItem, int] | None:
         """Remove the oldest event if its time has come. Return it and the number still buffered for its node."""

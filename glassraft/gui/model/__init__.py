@@ -8,6 +8,7 @@ Start with `cluster_model.py`. It passes each event to the trackers, whose inter
 - Messages and entries: `message_animation.py`, `causality.py`, `replication_rounds.py` and `replication_progress.py`.
 - Requests: `user_requests.py` until a leader has accepted one, and then `submissions.py`; `client_latency.py`.
 - Jobs: `metrics.py`, with `job_counts.py`, `recent_jobs.py`, `entry_jobs.py` and `job_catalog.py`.
+- Workers: `workers.py`, with `lease_clock.py`.
 - The list of past events: `notable_events.py`. `link_changes.py` adds the network faults, `received_messages.py` the
   causes of step-downs, and `submission_history.py` the lines about jobs.
 """

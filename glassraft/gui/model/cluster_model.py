@@ -26,6 +26,7 @@ from glassraft.gui.event_sources.base import (
     EventBatchOrStatusUpdate,
     JobQueueOverview,
     NodeConnectionStatus,
+    WorkerStatus,
 )
 from glassraft.gui.event_sources.recorded_runs import DownNodeDetector
 from glassraft.gui.event_sources.reorder_buffer import ReorderBuffer
@@ -50,6 +51,7 @@ from glassraft.gui.model.submissions import SubmissionLog
 from glassraft.gui.model.term_colours import TermColours
 from glassraft.gui.model.tracker import EventContext, Handlers, Tracker, after_replay, before_replay, find_handlers
 from glassraft.gui.model.user_requests import MAX_RETAINED_REQUESTS, UserRequest
+from glassraft.gui.model.workers import Workers
 from glassraft.gui.statements.fault_statements import ConnectionChanged, DamageInjected, ProcessEnded
 from glassraft.narration.history_position import HISTORY_START_POSITION
 from glassraft.narration.narrator import EventSentence, Narrator, insert_sentence
@@ -118,6 +120,7 @@ class ClusterModel(Tracker):
         self.term_colours = TermColours()
         self.traffic = MessageAnimator()
         self.metrics = ClusterMetrics()
+        self.workers = Workers()
         self.rule_usage = RuleUsage()
         self.sentences: deque[EventSentence] = deque(maxlen=MAX_EVENT_DESCRIPTIONS)
         self.statuses: dict[int, NodeConnectionStatus] = {}
@@ -341,10 +344,15 @@ class ClusterModel(Tracker):
         return None if last_active is None else max(0.0, self.now - last_active)
 
     def enqueue_event_source_items(self, items: Iterable[EventBatchOrStatusUpdate]) -> None:
-        """Buffer new events and node statuses until their display time. Job queue overviews are applied at once."""
+        """Buffer new events and statuses until their display time.
+
+        Job queue overviews are applied at once. So are the statuses of workers at the start, for the first frame.
+        """
         for item in items:
-            if isinstance(item, JobQueueOverview):
+            if isinstance(item, JobQueueOverview) or (isinstance(item, WorkerStatus) and not self.now):
                 self.apply_history_item(self.now, item, animate=False)
+            elif isinstance(item, WorkerStatus):
+                self._buffer.put(replace(item, since=max(item.since, self.now)))  # The past must not change.
             else:
                 self._buffer.put(item)
 
@@ -456,6 +464,9 @@ class ClusterModel(Tracker):
             self._apply_event(item, at, animate=animate)
         elif isinstance(item, NodeConnectionStatus):
             self._apply_node_connection_status(item)
+        elif isinstance(item, WorkerStatus):
+            self.workers.record_status(item)
+            self.version += 1
         elif isinstance(item, JobQueueOverview):
             self.metrics.record_queue_overview(item)
             self.version += 1
@@ -467,6 +478,13 @@ class ClusterModel(Tracker):
         self._gap_detector.resume_after(batch.node, batch.seq)
         for event in select_events_to_replay(batch, self.node(batch.node)):
             self._apply_event(event, batch.last_ts, animate=True)
+
+    def adopt_statuses(self, statuses: Mapping[int, NodeConnectionStatus]) -> None:
+        """Adopt node statuses that only later events have revealed. Lease time stopped with the last node to die."""
+        self.statuses.update(statuses)
+        down = (id for id, status in statuses.items() if status.state != "running")
+        since = max((self._last_active.get(id, self.now) for id in down), default=self.now)
+        self.workers.clock.follow_leader(self, since)
 
     def set_displayed_time(self, timestamp: float) -> None:
         """Set the displayed time. All events up to `timestamp` must already have been applied."""
@@ -495,6 +513,8 @@ class ClusterModel(Tracker):
             self.leader_changes,
             self.notable_events,
             self.metrics,
+            self.workers.clock,
+            self.workers,
             self.submissions,
             self._submission_history,
             self.term_colours,
@@ -695,6 +715,7 @@ class ClusterModel(Tracker):
         elif (previous.state if previous else None) == status.state:
             return
         self.version += 1
+        self.workers.clock.follow_leader(self, status.since)
         self.traffic.end_past_messages(self.now)
         if status.state != "running":
             self.leader_changes.forget_side_effects()

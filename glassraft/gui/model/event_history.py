@@ -15,7 +15,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from glassraft.events import Event, EventRecord, Fold, decode_event, records
-from glassraft.gui.event_sources.base import JobQueueOverview, NodeConnectionStatus
+from glassraft.gui.event_sources.base import JobQueueOverview, NodeConnectionStatus, WorkerStatus
 from glassraft.gui.event_sources.routine_batches import RoutineBatch
 from glassraft.gui.model.job_catalog import JobCatalog
 from glassraft.narration.history_position import HISTORY_START_POSITION, HistoryPosition
@@ -41,7 +41,7 @@ MAX_LOG_ENTRIES_PER_CHECKPOINT = 64
 RPC_KIND_OMITTED_FROM_CHECKPOINTS: Final = "AppendEntries"
 """The kind of message that checkpoints omit unless in flight, because thousands are sent and soon superseded."""
 
-HistoryRecord = EventRecord | NodeConnectionStatus | JobQueueOverview
+HistoryRecord = EventRecord | NodeConnectionStatus | WorkerStatus | JobQueueOverview
 
 
 def position_after_time(timestamp: float) -> HistoryPosition:

@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from typing import Final
 
 from glassraft.events import EventRecord, EventsMissed, ReplayedNode, records
-from glassraft.events.job_changes import EntriesApplied, decode_apply
+from glassraft.events.job_changes import EntriesApplied
 from glassraft.gui.event_sources.base import JobQueueOverview
 from glassraft.gui.model.entry_jobs import JobsByEntry, find_unlabelled_entries, record_entry_jobs
 from glassraft.gui.model.job_catalog import Baseline, JobCatalog
@@ -136,7 +136,7 @@ class ClusterMetrics(Tracker):
         is_new = event.last > self.last_applied
         if not is_new and not unlabelled:
             return
-        applied = decode_apply(event)
+        applied = context.decode_apply(event)
         record_entry_jobs(self.entry_jobs, node, unlabelled, applied.changes)
         if is_new:
             self._record_new_entries(applied, event.ts, node)

@@ -12,8 +12,9 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final, NamedTuple, cast
 
-from glassraft.events import EventRecord, EventsMissed, ReplayedNode
+from glassraft.events import EventRecord, EventsMissed, ReplayedNode, records
 from glassraft.events.handlers import HandlerTable
+from glassraft.events.job_changes import EntriesApplied, decode_apply
 
 if TYPE_CHECKING:
     from glassraft.gui.model.cluster_model import ClusterModel
@@ -34,6 +35,13 @@ class EventContext:
     """The wall-clock time in seconds at which the event is displayed."""
     is_visible: bool
     """False for the frequent events that change nothing in the picture: a successful response or an undrawn message."""
+    _applied: EntriesApplied | None = None
+
+    def decode_apply(self, event: records.Apply) -> EntriesApplied:
+        """Decode the `apply` event that is being replayed. It can be large, so the trackers share the result."""
+        if self._applied is None:
+            self._applied = decode_apply(event)
+        return self._applied
 
 
 class Tracker(ABC):

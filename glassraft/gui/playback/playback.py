@@ -432,7 +432,7 @@ class Playback:
         count = replay.advance(elapsed_s, speed, skips_backlog=self._is_trailing or self._is_pause_of_present)
         self._position = replay.position
         if self._live:  # A kill is detected late and backdated, possibly to a time that the replay has passed.
-            self.model.statuses.update(
+            self.model.adopt_statuses(
                 {id: status for id, status in self.present.statuses.items() if status.since < self.model.now}
             )
         else:
@@ -484,6 +484,7 @@ class Playback:
 
     def _mark_killed_nodes(self, model: ClusterModel, timestamp: float) -> None:
         """Mark the nodes that were down at `timestamp`, using later events: only a restart reveals a kill."""
+        statuses = {}
         for id, timeline in self.present.timelines.items():
             if timestamp < timeline.discarded_until:
                 continue
@@ -491,4 +492,5 @@ class Playback:
                 "running" if timeline.was_alive_at(timestamp) or not model.node(id).last_seq else "refusing"
             )
             if state == "refusing" or model.process_state(id) != "paused":
-                model.statuses[id] = NodeConnectionStatus(id, state, timestamp)
+                statuses[id] = NodeConnectionStatus(id, state, timestamp)
+        model.adopt_statuses(statuses)
