@@ -17,7 +17,7 @@ SlowReplicationEnding = Literal[
     "hold_lapsed",
     "hold_limit",
 ]
-"""The reason why a leader stopped sending an entry to one follower at a time."""
+"""The reason why a leader stopped sending an entry to one follower at a time. Only older releases log "lease"."""
 
 MAX_HOLD_S: Final = 180.0
 """Seconds for which a leader holds a slowly replicated entry at one number of copies."""

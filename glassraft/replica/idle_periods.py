@@ -40,7 +40,7 @@ class IdlePeriodTracker:
         """False in scripted scenarios, whose transcripts and answers contain the indexes of regular Ticks."""
         self.latest: IdlePeriod | None = None
         self.stalled_ms = 0
-        """The time for which this leader's loop was stalled, until a Tick has excluded it from the leases' age."""
+        """The time for which this leader was stalled or delayed a commit, until a Tick has excluded it from leases."""
         self._last_entry = (0, 0)
         self._last_entry_sent_at = 0.0
         self._was_elected_without_report = False

@@ -33,7 +33,9 @@ def detect_stall(replica: Replica, now: float) -> None:
 
 
 def propose_slept_time(replica: Replica, now: float) -> int:
-    """Propose a Tick that keeps leases from ageing, if a suspension or stall has occurred. Return the timestamp."""
+    """Propose a Tick that keeps leases from ageing, after a suspension, stall or slow entry. Return the timestamp."""
+    if replica.slow_replication is not None:
+        replica.slow_replication.report_stopped_lease_time(now)
     timestamp_ms = replica.cluster_clock.next_timestamp(now, replica.wall_ms_at(now))
     jump_ms = replica.cluster_clock.last_jump_ms
     slept_ms = replica.idle_periods.stalled_ms + (jump_ms if jump_ms > HOST_SUSPEND_MIN_TIME_JUMP_MS else 0)

@@ -179,10 +179,12 @@ class Replica:
     def next_time_advance_due_ms(self) -> int | None:
         """Return when to propose a command that only advances time.
 
-        Return None if no such command is needed, or if one is already pending.
+        Return None if no such command is needed, if one is already pending, or if it would wait behind a slow entry.
         """
         machine = self.queue.machine
         if self.last_tick_index > machine.applied_index:
+            return None
+        if self.slow_replication is not None and self.slow_replication.stops_lease_time:
             return None
         regular_ticks = self.idle_periods.needs_regular_ticks(self.server, machine)
         return machine.next_time_advance_due_ms(regular_ticks=regular_ticks)

@@ -4,6 +4,8 @@ A person can then kill the leader at any number of copies. The other followers a
 space, so heartbeats and reads continue, and no rule of Raft changes. Later entries wait behind the slow one. The
 fault therefore starts only on a quiet cluster, and ends as soon as an entry is appended that should not wait.
 
+No renewal can commit before the slow entry, so lease time stops until then. A Tick with `slept_ms` records that.
+
 A paused window holds the fault, which stops its schedule. The window must keep renewing the hold, and
 can let one more follower have its copy.
 """
@@ -38,11 +40,8 @@ EXTRA_SILENCE_DURING_HOLD_S: Final = 2.5
 QUIET_PERIOD_MS: Final = 1_000
 MAX_ENTRIES_IN_QUIET_PERIOD: Final = 20
 
-MIN_REMAINING_LEASE_MS: Final = 10_000
-"""A renewal waits only if every lease lasts this long, because its worker sends no other renewal in the meantime."""
-
 OPERATIONS_THAT_CAN_WAIT: Final = frozenset(("Tick", "Extend", "Complete"))
-"""The commands that running jobs cause. A claim cannot wait, because its lease starts when it is appended."""
+"""The commands that running jobs cause. A claim cannot wait, because its worker is ready to run a job."""
 
 
 class SlowReplication:
@@ -63,6 +62,24 @@ class SlowReplication:
         self.next_deadline = now
         self._checked_index = self.index
         self._own_indexes: set[int] = set()
+        self._leases_stopped_at: float | None = now
+        """The start of the stopped lease time that is still to be reported, or None once lease time runs again."""
+
+    @property
+    def stops_lease_time(self) -> bool:
+        return self._leases_stopped_at is not None
+
+    def report_stopped_lease_time(self, now: float) -> None:
+        """Make the leader's next Tick exclude the time since the last report from the age of leases."""
+        if self._leases_stopped_at is None:
+            return
+        if self._replica.queue.machine.has_running_jobs:
+            self._replica.idle_periods.stalled_ms += int((now - self._leases_stopped_at) * 1000)
+        self._leases_stopped_at = now
+
+    def _restart_lease_time(self, now: float) -> None:
+        self.report_stopped_lease_time(now)
+        self._leases_stopped_at = None
 
     def admit_submission(self, index: int) -> None:
         """Let the entry of another slow submission travel with the first, without ending or extending the fault."""
@@ -95,6 +112,8 @@ class SlowReplication:
     def advance(self, now: float) -> None:
         """End the fault if it would do harm, or else release the followers whose turn has come."""
         server = self._replica.server
+        if self._is_committed:
+            self._restart_lease_time(now)
         if server.role != "leader" or server.current_term != self.term:
             self.end("deposed", now)
         elif ending := self._check_new_entries() or self._check_hold(now):
@@ -107,6 +126,7 @@ class SlowReplication:
     def end(self, ending: SlowReplicationEnding, now: float) -> None:
         """Resume replication to all followers, except those that are low on disk space."""
         replica = self._replica
+        self._restart_lease_time(now)
         replica.slow_replication = None
         if replica.server.role == "leader":
             update_paused_followers(replica, now)
@@ -130,9 +150,7 @@ class SlowReplication:
             return "hold_limit"
         if self._is_committed:
             return None  # Later entries reach the same majority without delay.
-        if _is_any_lease_short(replica):
-            return "lease"
-        timer_ms = replica.queue.machine.next_timer_due_ms()
+        timer_ms = replica.queue.machine.next_timer_except_leases_ms()
         if timer_ms is not None and timer_ms <= replica.now_ms():
             return "timer"
         return None
@@ -145,8 +163,8 @@ class SlowReplication:
             operation = parse_operation_name(_read_command(log, index))
             if index in self._own_indexes or (operation == "Take" and self._is_committed):
                 continue
-            if ending := _find_reason_not_to_wait(self._replica, operation):
-                return ending
+            if operation not in OPERATIONS_THAT_CAN_WAIT:
+                return "other_request"
         return None
 
     def _release_due_followers(self, now: float) -> None:
@@ -231,22 +249,9 @@ def _is_log_quiet(replica: "Replica") -> bool:
             break
         if operation == "Submit" or count > MAX_ENTRIES_IN_QUIET_PERIOD:
             return False
-        if not is_committed and _find_reason_not_to_wait(replica, operation):
+        if not is_committed and operation not in OPERATIONS_THAT_CAN_WAIT:
             return False
     return True
-
-
-def _find_reason_not_to_wait(replica: "Replica", operation: str) -> SlowReplicationEnding | None:
-    if operation not in OPERATIONS_THAT_CAN_WAIT:
-        return "other_request"
-    if operation == "Extend" and _is_any_lease_short(replica):
-        return "lease"
-    return None
-
-
-def _is_any_lease_short(replica: "Replica") -> bool:
-    expiry_ms = replica.queue.machine.next_lease_expiry_ms()
-    return expiry_ms is not None and expiry_ms < replica.now_ms() + MIN_REMAINING_LEASE_MS
 
 
 def _find_available_followers(replica: "Replica", now: float, extra_silence_s: float = 0.0) -> set[int]:

@@ -176,7 +176,7 @@ class AdminRpcHandlers:
         With `held`, the entry is held from the start, as by `HoldSubmission`.
 
         Further `SubmitSlowly` calls, completions and renewals wait behind the entry. The delay ends at once at another
-        client's command, a leadership transfer, or a renewal while any lease has less than 10 s left.
+        client's command or a leadership transfer. Leases do not age until the entry is committed.
         """
         self._require_faults_allowed()
         return QueueWriteRpcHandlers(self._backend).propose_slow_submission(session, number, low, job, term, held)
@@ -190,7 +190,7 @@ class AdminRpcHandlers:
 
         While an uncommitted entry is held, its client keeps waiting. Renewals and completions fail with `busy` and the
         detail `is_held`, upon which Glassraft's client restarts its timeout and retries. The delay then also ends when
-        a job's timer is due, or any lease has less than 10 s left.
+        a timer other than a lease is due, such as the start of a delayed job.
         """
         self._require_faults_allowed()
         if self._backend.term_if_leader() != term:

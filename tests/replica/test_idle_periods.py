@@ -11,7 +11,7 @@ from glassraft.jobqueue.machine.state_machine_versions import STATE_MACHINE_V7
 from glassraft.raft.messages import RequestVote
 from glassraft.raft.settings import Settings
 from glassraft.replica import idle_periods
-from glassraft.replica.loop_inputs import NULL_REQUEST_FUTURE, CommandRequest, DeadlineReached
+from glassraft.replica.loop_inputs import NULL_REQUEST_FUTURE, CommandRequest, DeadlineReached, HoldRequest
 from glassraft.simulation.checks.raft_invariants import PropertyViolation
 from glassraft.simulation.random_world import RandomWorld
 from glassraft.simulation.scenario.world import scenario_settings
@@ -42,7 +42,7 @@ class ClusterWithDeadWorker:
 
     @property
     def is_job_running(self):
-        [job] = self.world.queue_checks.jobs.values()
+        job = next(iter(self.world.queue_checks.jobs.values()))
         return job.state == "running"
 
     @property
@@ -128,6 +128,29 @@ def test_lease_does_not_age_while_the_majority_is_down():
         assert cluster.is_job_running
         cluster.run(1.5)
         assert not cluster.is_job_running
+
+
+@pytest.mark.sampled(3)
+@pytest.mark.parametrize("copies", [1, 2, 3])
+def test_lease_does_not_age_during_a_hold_whose_leader_dies(copies):
+    """The new leader lacks the held entry, inherits it uncommitted, or has it together with a Tick."""
+    with open_cluster(5) as cluster:
+        cluster.run(4.0)
+        leader = cluster.world.newest_leader
+        term, index = leader.server.current_term, leader.server.log.last_index + 1
+        arguments = commands.check_submit_jobs_command([{"task": "paint", "queue": "unserved"}])
+        submission = CommandRequest("Submit", arguments, NULL_REQUEST_FUTURE, "5e" * 16, 1, 1, term, starts_held=True)
+        leader.deliver_input(submission)
+        for _ in range(LEASE_S + 1):
+            leader.deliver_input(HoldRequest(term, index, True))
+            cluster.world.run(1.0)
+        for follower in sorted(leader.server.peers)[: copies - 1]:
+            leader.deliver_input(HoldRequest(term, index, True, follower))
+            cluster.world.run(STEP_S)
+        assert sum(node.server.log.last_index >= index for node in cluster.world.nodes.values()) == copies
+        cluster.restart([leader], 0.0)
+        cluster.run(2 * LEASE_S)
+        assert cluster.led_s == pytest.approx(LEASE_S, abs=MAX_LOSS_PER_FAILOVER_S)
 
 
 @pytest.mark.sampled(2)

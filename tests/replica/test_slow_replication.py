@@ -5,7 +5,7 @@ import pytest
 from glassraft.events import ReplayedNode
 from glassraft.events.types import validate_event
 from glassraft.jobqueue.commands import commands
-from glassraft.raft.messages import RequestVote, TimeoutNow
+from glassraft.raft.messages import RequestVote, RequestVoteReply, TimeoutNow
 from glassraft.raft.progress import SnapshotTransfer
 from glassraft.replica.loop_inputs import (
     CommandApplied,
@@ -167,16 +167,38 @@ def test_submission_of_another_client_ends_the_delay_at_once(after_s: float) -> 
     assert leader.endings() == ["other_request"]
 
 
-@pytest.mark.parametrize(("lease_ms", "endings"), [(30_000, []), (5_000, ["lease"])])
-def test_renewal_ends_the_delay_only_if_some_lease_is_short(lease_ms: int, endings: list[str]) -> None:
+def test_renewal_waits_behind_the_entry_and_finds_its_short_lease_intact() -> None:
     leader = Leader()
-    claim = leader.start_job()
-    leader.start_job(lease_ms=lease_ms)
+    claim = leader.start_job(lease_ms=3_000)
     leader.click()
+    leader.run_for(2)
     renewed = leader.send("Extend", commands.check_extend_leases_command("take", [claim], 30_000))
-    assert leader.endings() == endings
-    leader.run_for(0 if endings else 4.3)
+    leader.run_for(2.3)
     assert read_jobs(renewed)[0]["ok"]
+    assert leader.endings() == []
+
+
+@pytest.mark.parametrize("other_client_after_s", [None, 3])
+def test_dead_workers_lease_expires_later_by_the_time_until_the_commit(other_client_after_s: float | None) -> None:
+    leader = Leader()
+    leader.start_job(lease_ms=3_000)
+    leader.click()
+    leader.run_for(other_client_after_s or 4.2)
+    if other_client_after_s:
+        leader.submit()
+    leader.run_for(1.45)
+    assert leader.queue.machine.has_running_jobs
+    leader.run_for(0.1)
+    assert not leader.queue.machine.has_running_jobs
+
+
+def test_delay_appends_no_entry_if_no_job_runs() -> None:
+    leader = Leader()
+    leader.click()
+    index = leader.server.log.last_index
+    leader.run_for(10)
+    leader.submit()
+    assert leader.server.log.last_index == index + 1
 
 
 def test_completion_and_tick_wait_but_read_is_served() -> None:
@@ -277,3 +299,23 @@ def test_lost_leadership_ends_the_delay() -> None:
     assert len(leader.events("submission")) == 1
     leader.become_leader()
     assert read_jobs(leader.submit())
+
+
+def test_leader_that_steps_down_in_its_own_term_ends_the_delay() -> None:
+    leader = Leader()
+    leader.click()
+    term = leader.server.current_term
+    leader.server.become_follower(term, None, "leads_until")
+    leader.run_once()
+    assert (leader.server.role, leader.server.current_term) == ("follower", term)
+    assert leader.endings() == ["deposed"]
+
+
+def test_leader_that_is_elected_again_within_one_iteration_ends_the_delay() -> None:
+    leader = Leader(3)
+    leader.click()
+    term = leader.server.current_term
+    messages = TimeoutNow(2, 1, term + 1), RequestVoteReply(2, 1, term + 2, True)
+    leader.run_once(*map(leader.incoming, messages))
+    assert (leader.server.role, leader.server.current_term) == ("leader", term + 2)
+    assert leader.endings() == ["deposed"]

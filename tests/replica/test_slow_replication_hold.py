@@ -5,6 +5,7 @@ from dataclasses import replace
 import pytest
 
 from glassraft.events import ReplayedNode
+from glassraft.events.network_fault_types import MAX_HOLD_S
 from glassraft.events.types import validate_event
 from glassraft.jobqueue.commands import commands
 from glassraft.replica.loop_inputs import CommandRequest, HoldRequest, NoJobsReady, RequestNotServed
@@ -145,21 +146,38 @@ def test_another_client_ends_a_hold_at_once():
     assert leader.endings() == ["other_request"]
 
 
-def test_lease_ends_a_hold_in_time_although_nothing_is_appended():
+@pytest.mark.parametrize(
+    ("hold_s", "endings"), [(12, []), pytest.param(round(MAX_HOLD_S), ["hold_limit"], marks=pytest.mark.thorough)]
+)
+def test_hold_neither_ends_for_a_short_lease_nor_ages_it(hold_s, endings):
     leader = HoldingLeader(3)
-    claim = leader.start_job(lease_ms=20_000)
-    leader.click()
-    leader.hold_for(8)
-    assert leader.endings() == []
-    leader.hold_for(1)
-    assert leader.endings() == ["lease"]
+    claim = leader.start_job(lease_ms=10_000)
+    leader.click(starts_held=True)
+    leader.hold_for(hold_s)
+    assert leader.endings() == endings
+    leader.send_copy(2)
+    leader.release()
+    leader.run_for(8.4)
     renewed = leader.send("Extend", commands.check_extend_leases_command("take", [claim], 30_000))
     leader.deliver_replies()
     assert read_jobs(renewed)[0]["ok"]
 
 
-def test_delayed_job_that_is_due_ends_a_hold():
+def test_leases_age_while_a_committed_entry_is_held():
     leader = HoldingLeader(3)
+    leader.start_job(lease_ms=4_000)
+    leader.click(starts_held=True)
+    leader.send_copy(2)
+    leader.hold_for(3)
+    assert not leader.queue.machine.has_running_jobs
+    assert leader.endings() == []
+
+
+@pytest.mark.parametrize("has_short_lease", [False, True])
+def test_delayed_job_that_is_due_ends_a_hold(has_short_lease):
+    leader = HoldingLeader(3)
+    if has_short_lease:
+        leader.start_job(lease_ms=5_000)
     leader.submit(delay_ms=8_000)
     leader.run_for(1.5)
     leader.click()

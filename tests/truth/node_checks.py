@@ -7,7 +7,7 @@ from glassraft.events.network_fault_types import MAX_HOLD_S
 from glassraft.narration import election_records, node_records, replication_records
 from glassraft.narration.network_fault_text import LinksChanged, SlowReplicationEnded, SlowReplicationStarted
 from glassraft.narration.node_records import NodeRecord
-from glassraft.replica.slow_replication import HOLD_LAPSES_AFTER_S, MAJORITY_AFTER_S, MIN_REMAINING_LEASE_MS
+from glassraft.replica.slow_replication import HOLD_LAPSES_AFTER_S, MAJORITY_AFTER_S
 from tests.truth.registry import checks
 from tests.truth.state import TrueNode, Truth
 
@@ -312,7 +312,6 @@ def _check_end_of_delay(record: SlowReplicationEnded, truth: Truth) -> None:
         "finished": len(available) <= 1 or len(truth.reachable_from(record.node)) < len(truth.nodes),
         "unreachable": not available,
         "other_request": bool(later_operations - {"Tick", "Extend", "Complete"}),
-        "lease": after.lease_left_ms < MIN_REMAINING_LEASE_MS and (blocks_commit or "Extend" in later_operations),
         "timer": blocks_commit and after.timer_left_ms <= 0,
         "hold_limit": held_since is not None and truth.ts - held_since >= MAX_HOLD_S,
         "overdue": after.commit_index < record.index and truth.ts - entries[0].appended_at > MAJORITY_AFTER_S,

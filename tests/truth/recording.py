@@ -86,11 +86,7 @@ def _read_disk(node: Node) -> TrueDisk:
 
 
 def _add_queue_deadlines(state: TrueNode, node: Node) -> TrueNode:
-    now_ms = node.clock.wall_ms()
-    return state._replace(
-        lease_left_ms=(node.machine.next_lease_expiry_ms() or math.inf) - now_ms,
-        timer_left_ms=(node.machine.next_timer_due_ms() or math.inf) - now_ms,
-    )
+    return state._replace(timer_left_ms=(node.machine.next_timer_except_leases_ms() or math.inf) - node.clock.wall_ms())
 
 
 def _read_time(node: Node) -> float:

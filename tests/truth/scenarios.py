@@ -172,8 +172,6 @@ def hold_entry_until(ending: str) -> None:
         earlier_job = UNSERVED_JOB | {"delay_ms": 5_000} if ending == "timer" else UNSERVED_JOB
         lecture.world.send("Submit", commands.check_submit_jobs_command([earlier_job]))
         lecture.wait(0.5)
-        if ending == "lease":
-            lecture.world.send("Take", commands.check_claim_jobs_command("w2", ["unserved"], 1, 15_000))
         lecture.wait(1)
         lecture.submit(UNSERVED_JOB)
         lecture.pause_at(1)
@@ -196,6 +194,5 @@ SCENARIOS: dict[str, Callable[[], None]] = {
     "full disk": fill_disk_of_follower,
     "purge": purge_jobs,
     "timer ends a hold": partial(hold_entry_until, "timer"),
-    "lease ends a hold": partial(hold_entry_until, "lease"),
     "time limit ends a hold": partial(hold_entry_until, "hold_limit"),
 }

@@ -59,9 +59,8 @@ class TrueNode(NamedTuple):
     transfer_target: int | None = None
     has_suspect_snapshot: bool = False
     disk: TrueDisk = TrueDisk()
-    lease_left_ms: float = math.inf
     timer_left_ms: float = math.inf
-    """The time until the queue's next timer. Like `lease_left_ms`, it is read only during slow replication."""
+    """The time until the queue's next timer other than a lease. It is read only during slow replication."""
     applied_index: int = 0
     highest_commit_index: int = 0
     highest_applied_index: int = 0

@@ -384,6 +384,10 @@ class StateMachine:
         """Return the cluster time of the next timer, such as a lease expiry, or None if there is none."""
         return self._store.next_timer_due_ms()
 
+    def next_timer_except_leases_ms(self) -> int | None:
+        """Return the cluster time of the next timer that does not follow lease time, or None if there is none."""
+        return min(self._store.list_next_timers_except_leases_ms(), default=None)
+
     def next_time_advance_due_ms(self, *, regular_ticks: bool = True) -> int | None:
         """Return the cluster time at which to propose a Tick, a command that only advances time, or None.
 
