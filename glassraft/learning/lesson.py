@@ -122,6 +122,11 @@ class LessonPart:
     marks_timer_resets: bool = False
     """Whether the picture marks the election timers that a step resets. The title decides that, before translation."""
 
+    @property
+    def is_recap(self) -> bool:
+        """Whether the introduction is the lesson's recap, so that the setup only provides the picture for it."""
+        return len(self.steps) == 1 and self.steps[0].original.text.startswith(RECAP_PREFIX)
+
 
 def round_to_minutes(duration_s: float) -> int:
     """Return an estimated duration as learners see it, which is at least one minute."""

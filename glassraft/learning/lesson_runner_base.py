@@ -45,9 +45,9 @@ class LessonRunner:
     """Whether a window hides the result of a step on real processes, because it has not shown the whole step yet."""
 
     def __init__(self, parts: Sequence[LessonPart], translate: Translator = ENGLISH_TRANSLATOR) -> None:
-        """Start at the first step. Raise LessonError if a section of the lesson has no step with commands."""
+        """Start at the first step. Raise LessonError if a section of the lesson has neither commands nor a recap."""
         for part in parts:
-            if not any(step.lines for step in part.steps):
+            if not any(step.lines for step in part.steps) and not part.is_recap:
                 raise LessonError(
                     f"{part.title}: the lesson has no steps; start one with a comment such as # Which node wins?"
                 )

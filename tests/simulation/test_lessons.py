@@ -30,9 +30,9 @@ FIGURE_7 = {
 
 
 def run_lesson(number: int) -> list[list[TranscriptBlock]]:
-    """Run a lesson and return the transcript blocks of each of its clusters, without the recap."""
+    """Run a lesson and return the transcript blocks of each of its clusters, without a recap that has no commands."""
     [file] = (LESSONS / "classic").glob(f"{number:02}_*.txt")
-    script, _, _ = file.read_text(encoding="utf-8").partition(f"\n# {RECAP_PREFIX}")
+    script = re.sub(rf"\n# {RECAP_PREFIX}.*\n(#.*\n)*---\n\Z", "", file.read_text(encoding="utf-8"))
     return [run_transcript(part) for part in split_by_cluster(script)]
 
 
@@ -161,7 +161,11 @@ EXPECTED_LINES: dict[int, list[list[str]]] = {
         ["n2 rejects a, not the leader"],
         ["n2 -> n1 vote granted, held", "n2 follower  term=1 commit=0   log 1"],
     ],
-    18: [["n1 rejects w1's Complete, stale token", "n1 holds paint succeeded"], ["n1 acknowledges w1's Complete"]],
+    18: [
+        ["n1 rejects w1's Complete, stale token", "n1 holds paint succeeded"],
+        ["n1 acknowledges w1's Complete"],
+        ["n1 rejects w1's Complete, stale token", "n1 holds paint running"],
+    ],
     19: [["n1 holds poison dead, sweep succeeded"]],
     20: [
         ["BROKEN Election Safety: n1 and n3 are elected in term 1"],
@@ -191,6 +195,7 @@ EXPECTED_LINES: dict[int, list[list[str]]] = {
         ["n3 -> n1 vote denied, stale term, term=2", "n1 steps down from candidate in term 2"],
         ["n3 becomes leader in term 2", "n1 steps down from leader in term 2"],
     ],
+    88: [["w2 pays, the ledger has 2 payments"], ["w2 skips the payment, the ledger has 1 payment"]],
 }
 """Lines that each part of a lesson must print, by lesson number."""
 
@@ -209,7 +214,7 @@ def test_lesson_prints_expected_lines_and_ends_by_printing_logs(number: int, end
 
 def test_every_lesson_has_one_file() -> None:
     files = sorted((LESSONS / "classic").glob("*.txt"))
-    assert [int(file.name[:2]) for file in files] == [*range(1, 24), *range(81, 88)] == list(EXPECTED_LINES)
+    assert [int(file.name[:2]) for file in files] == [*range(1, 24), *range(81, 89)] == list(EXPECTED_LINES)
 
 
 def test_paper_section_scripts_have_no_lesson_number() -> None:
