@@ -11,6 +11,7 @@ from typing import Final, Literal, NamedTuple
 
 from glassraft.events import EventRecord
 from glassraft.playground.client_responses import ClientResponse
+from glassraft.playground.worker_snapshots import WorkerSnapshot
 
 HOLD_ALL_MESSAGES_COMMAND: Final = "hold * -> *"
 """Scenario command that keeps every message from being delivered until the user releases it."""
@@ -57,9 +58,12 @@ class HistoryStep:
     """For each line of `line` and of `transcript`, the timestamp of the last event before it."""
     timers: Mapping[int, float] = field(default_factory=dict)
     """The remainder of each running node's election timer after the step, as a fraction of the longest timeout."""
+    clocks: Mapping[int, float] = field(default_factory=dict)
+    """The monotonic time of each running node after the step, in seconds."""
     held_messages: Sequence[UndeliveredMessage] = ()
     """Messages that await delivery after the step, oldest first."""
     process_states: Mapping[int, NodeProcessState] = field(default_factory=dict)
+    workers: Mapping[str, WorkerSnapshot] = field(default_factory=dict)
     job_results: Mapping[str, str] = field(default_factory=dict)
     """The committed results of jobs, by job name. Events do not record them."""
     responses: Sequence[ClientResponse] = ()

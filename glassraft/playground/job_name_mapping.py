@@ -11,6 +11,7 @@ from glassraft.events.records import Apply, AttemptEvent, EventRecord
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.commands import commands, records
 from glassraft.playground.client_responses import ClientResponse
+from glassraft.playground.worker_snapshots import WorkerSnapshot
 from glassraft.raft.extensions.reads import has_lease
 from glassraft.raft.messages import Entry
 from glassraft.raft.ready import TraceEvent
@@ -18,6 +19,7 @@ from glassraft.raft.server import Server
 from glassraft.replica.loop_inputs import CommandApplied, ReadConfirmed, RequestNotServed, RequestResult
 from glassraft.simulation.scenario import Scenario
 from glassraft.simulation.scenario.commands.inspection import list_jobs
+from glassraft.simulation.scenario.scripted_worker import ScriptedWorker, WorkerRequest
 from glassraft.simulation.transcript_format import classify_client_result
 from glassraft.simulation.world.node import Node
 
@@ -107,6 +109,24 @@ class ScenarioWithJobNames(Scenario):
         for change in decode_apply(event).changes:
             if change.after == "succeeded":
                 self.results[change.job] = self._reported_results.get((change.log_index, change.job), "")
+
+    def take_worker_snapshots(self) -> dict[str, WorkerSnapshot]:
+        return {name: self._take_worker_snapshot(worker) for name, worker in self.workers.items()}
+
+    def _take_worker_snapshot(self, worker: ScriptedWorker) -> WorkerSnapshot:
+        now = self.world.time.now
+        request = worker.request or WorkerRequest("", 0, 0, now, is_answered=True)
+        attempt = None if worker.attempt is None or worker.attempt.has_ended else worker.attempt
+        return WorkerSnapshot(
+            worker.state,
+            job="" if attempt is None else self._look_up_job_name(request.node, attempt.job),
+            run_s=0.0 if attempt is None else now - attempt.started_at,
+            has_reached_payment=attempt is not None and attempt.note is not None,
+            last_operation=request.operation,
+            last_recipient=(request.node, request.term),
+            since_request_s=now - request.sent_at,
+            is_awaiting_response=not request.is_answered,
+        )
 
     def _look_up_job_name(self, node: int, id: str) -> str:
         """Return the name that `node` has for a job ID. If the job came in a snapshot, use another node's name."""

@@ -34,10 +34,12 @@ from glassraft.simulation.scenario.transcript import TranscriptBlock
 from glassraft.simulation.world.node import Node
 from glassraft.util.suggested_commands import format_command
 
-SETUP_COMMAND_NAMES: Final = ("goal", "given", "holds", "begin", "sent", "hold")
+SETUP_COMMAND_NAMES: Final = ("goal", "given", "holds", "begin", "sent", "hold", "workers")
 """Scenario commands that count as setup, and so cannot be undone, if they directly follow the `cluster` command."""
 
 ALLOWED_CLUSTER_SIZES: Final = range(3, 8)
+
+START_WORKERS_COMMAND: Final = "workers w1 w2"
 
 MAX_PLAY_STEP_S: Final = 1.0
 """Simulated seconds after which a running playground starts a new step, to which the user can return."""
@@ -101,14 +103,16 @@ class Playground:
     def with_node_count(cls, size: int, student_raft: StudentRaft | None = None) -> "Playground":
         """Create a playground of `size` nodes whose messages await manual delivery.
 
-        Unless a student's code runs, a message carries at most one log entry, and heartbeats are few enough to follow.
+        Unless a student's code runs, a message carries at most one log entry, heartbeats are few enough to follow, and
+        there are two workers.
         """
         if size not in ALLOWED_CLUSTER_SIZES:
             raise ScenarioError(
                 f"a playground needs {ALLOWED_CLUSTER_SIZES[0]} to {ALLOWED_CLUSTER_SIZES[-1]} nodes, not {size}"
             )
-        options = "" if student_raft else " batch=1 heartbeat=0.25"
-        return cls([f"cluster {size}{options}", HOLD_ALL_MESSAGES_COMMAND], student_raft)
+        if student_raft is not None:
+            return cls([f"cluster {size}", HOLD_ALL_MESSAGES_COMMAND], student_raft)
+        return cls([f"cluster {size} batch=1 heartbeat=0.25", HOLD_ALL_MESSAGES_COMMAND, START_WORKERS_COMMAND])
 
     @classmethod
     def from_script(cls, text: str, student_raft: StudentRaft | None = None) -> "Playground":
@@ -142,7 +146,7 @@ class Playground:
             except ScenarioError as error:
                 if not record_errors:
                     raise
-                child.responses = ()
+                child.responses, child.workers = (), self.current.workers
                 child.error, child.has_failed = str(error), self.current.has_failed
                 child.held_messages, child.process_states = (self.current.held_messages, self.current.process_states)
             self.steps.append(child)
@@ -167,6 +171,7 @@ class Playground:
         step.responses = [*step.responses, *more.responses]
         step.transcript_times = [*step.transcript_times, *more.transcript_times]
         step.held_messages, step.process_states = more.held_messages, more.process_states
+        step.workers, step.clocks = more.workers, more.clocks
         step.timers, step.has_failed, step.job_results = more.timers, more.has_failed, more.job_results
         assert self._simulation is not None
         self._simulation.current_step = step
@@ -294,6 +299,8 @@ class _PlaygroundSimulation:
         if self._scenario.now != started_at:  # Most frames of a running playground have no events.
             events += self._read_new_events()
         step.job_results = dict(self._scenario.results)
+        step.workers = self._scenario.take_worker_snapshots()
+        step.clocks = {node.id: node.clock.monotonic() for node in self._scenario.world.running_nodes}
         if verdict is not None:
             events.append(self._make_verdict_event(verdict))
         return events, self._scenario.lines

@@ -222,7 +222,7 @@ def test_job_is_counted_up_to_a_majority_and_finishes_although_its_leader_is_kil
     driver.click("cluster", ("node", leader))
     wait_for_leader(driver, other_than=leader)
     driver.wait_until(lambda: "result: ok" in panel_texts(driver, "queue"), 60)
-    assert sum(line.startswith("take worker") for line in driver.playground.script_lines()) == 1
+    assert sum(line.startswith("take w") for line in driver.playground.script_lines()) == 1
     check_steps([step.line for step in driver.playground.current.path_from_root])
 
 

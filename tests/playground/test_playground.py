@@ -52,7 +52,7 @@ def test_command_after_undo_starts_branch_and_keeps_old_one(playground: Playgrou
     playground.go_to_step(first)
     assert roles(playground)[1] == "leader"
     playground.run_without_delivering_messages("propose n1 a")
-    assert playground.script_lines()[1:] == ["hold * -> *", "timeout n1", "flow", "propose n1 a"]
+    assert playground.script_lines()[1:] == ["hold * -> *", "workers w1 w2", "timeout n1", "flow", "propose n1 a"]
 
 
 def test_branches_are_listed_in_creation_order(playground: Playground) -> None:

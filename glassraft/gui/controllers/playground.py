@@ -5,6 +5,7 @@ from collections.abc import Callable, Mapping, Sequence
 from itertools import chain, count
 from pathlib import Path
 from string import ascii_lowercase
+from typing import Literal
 
 from glassraft.errors import GlassraftError
 from glassraft.explanation_types import Answer
@@ -13,21 +14,30 @@ from glassraft.gui.controllers.base import (
     ClusterOperation,
     NetworkLink,
     NodeOperation,
+    SampleJob,
+    WorkerOperation,
 )
 from glassraft.gui.controllers.node_and_network_actions import UserActionRunner
+from glassraft.gui.controllers.playground_worker import JOB_NAMES_BY_KIND
 from glassraft.gui.model.cluster_model import ClusterModel
 from glassraft.playground.playground import Playground
 
 SCENARIO_COMMAND_BY_OPERATION = {"kill": "crash", "restart": "restart", "pause": "pause", "resume": "resume"}
-"""The scenario script command that performs each operation on a simulated node, such as killing or pausing it."""
+"""The scenario script command that performs each operation on a simulated node or worker, such as killing or pausing it."""
 
 JOBS_PER_BURST = 5
+MAX_WORKERS = 8
 
 WAITING_FOR_LEADER_MESSAGE = "the client waits, and submits as soon as there is a leader"
 
 JOB_WAITS_COMMENT = "# The client has a job, and waits for a leader."
 WAITING_JOB_SUFFIX = "  # the job that waited"
-"""A waiting job is recorded in the script, so that undo, links and saved scripts include it."""
+"""A waiting job is recorded in the script, so that undo, links and saved scripts include it.
+
+For a sample job, the comment ends with the name of its task.
+"""
+
+CANNOT_EXPLAIN_MESSAGE = "only a real cluster explains why a job waits"
 
 
 class SynchronousActionRunner(UserActionRunner):
@@ -51,7 +61,7 @@ class PlaygroundControls:
             case "disturb_links":
                 return False, "in a playground, you deliver or drop each message"
             case "why":
-                return False, "a playground has no workers"
+                return False, CANNOT_EXPLAIN_MESSAGE
             case "kill" | "pause" | "restart" if self._get_model().node(id).is_waiting_for_removal:
                 return False, "it waits for its removal"
             case "kill" | "pause" if state == "refusing":
@@ -105,10 +115,15 @@ class PlaygroundControls:
         )
 
     def submit_sample_jobs(self) -> str:
+        return self._submit_or_wait()
+
+    def _submit_or_wait(self, stem: str = "") -> str:
         """Submit a job to the leader. Without one, keep the job for `submit_waiting_jobs`, as a client would retry."""
         if self._get_model().leader is not None:
-            return self.submit_job(self._leader_id())
-        self._playground.run_without_delivering_messages(JOB_WAITS_COMMENT)
+            return self.submit_job(self._leader_id(), stem)
+        self._playground.run_without_delivering_messages(
+            f"{JOB_WAITS_COMMENT} Task: {stem}" if stem else JOB_WAITS_COMMENT
+        )
         return WAITING_FOR_LEADER_MESSAGE
 
     def submit_waiting_jobs(self) -> Sequence[str]:
@@ -116,8 +131,12 @@ class PlaygroundControls:
         if self._get_model().leader is None or self._playground.current.children:
             return ()
         lines = self._playground.script_lines()
-        waiting = lines.count(JOB_WAITS_COMMENT) - sum(line.endswith(WAITING_JOB_SUFFIX) for line in lines)
-        return [self.submit_job(self._leader_id(), WAITING_JOB_SUFFIX) for _ in range(waiting)]
+        stems = [line.split()[-1] for line in lines if line.startswith(JOB_WAITS_COMMENT)]
+        submitted = sum(line.endswith(WAITING_JOB_SUFFIX) for line in lines)
+        return [
+            self.submit_job(self._leader_id(), stem if stem in JOB_NAMES_BY_KIND.values() else "", WAITING_JOB_SUFFIX)
+            for stem in stems[submitted:]
+        ]
 
     def submit_many_jobs(self) -> str:
         messages = [self.submit_sample_jobs() for _ in range(JOBS_PER_BURST)]
@@ -125,11 +144,17 @@ class PlaygroundControls:
             WAITING_FOR_LEADER_MESSAGE if self._get_model().leader is None else f"{len(messages)} jobs were submitted"
         )
 
-    def submit_job(self, id: int, comment: str = "") -> str:
-        """Submit a job with an unused name to the given node, and return a status message. Raise a rejection."""
+    def submit_job(self, id: int, stem: str = "", comment: str = "") -> str:
+        """Submit a job to the given node, and return a status message. Raise a rejection.
+
+        The job gets an unused name, which begins with `stem`.
+        """
         script = " ".join(line.partition("#")[0] for line in self._playground.script_lines())
-        taken = {*re.findall(r"\w+", script)}
-        names = chain(ascii_lowercase, (f"job{number}" for number in count(27)))
+        taken = {*re.findall(r"\w+", re.sub(r"\w+=", "", script))}
+        if stem:
+            names = chain([stem], (f"{stem}{number}" for number in count(2)))
+        else:
+            names = chain(ascii_lowercase, (f"job{number}" for number in count(27)))
         job = next(name for name in names if name not in taken)
         self._playground.run_without_delivering_messages(f"propose n{id} {job}{comment}")
         for response in self._playground.current.responses:
@@ -138,8 +163,7 @@ class PlaygroundControls:
         return f"job {job} was submitted to n{id}"
 
     def explain_waiting_job(self, job: str) -> Answer:
-        """Raise `GlassraftError`: a playground has no workers, so it cannot explain why a job is waiting."""
-        raise GlassraftError("a playground has no workers")
+        raise GlassraftError(CANNOT_EXPLAIN_MESSAGE)
 
     def event_log_path(self, id: int) -> Path | None:
         return None
@@ -150,3 +174,38 @@ class PlaygroundControls:
         if leader is None:
             raise GlassraftError("there is no leader")
         return leader.id
+
+
+class PlaygroundControlsWithWorkers(PlaygroundControls):
+    """The controls of a playground or a lesson that may have workers. The lab and challenges are about Raft alone."""
+
+    def can_perform_worker_operation(self, operation: WorkerOperation | Literal["add"], name: str) -> tuple[bool, str]:
+        workers = self._playground.current.workers
+        if operation == "add":
+            return len(workers) < MAX_WORKERS, f"a playground has at most {MAX_WORKERS} workers"
+        if name not in workers or re.fullmatch(r"n\d+", name):  # A command would apply to the node of that name.
+            return False, "it does not belong to the playground"
+        state = workers[name].state
+        match operation:
+            case "kill":
+                return state != "killed", "it is not running"
+            case "restart":
+                return state == "killed", "it is already running"
+            case "pause":
+                return state == "running", "it is already paused" if state == "paused" else "it is not running"
+            case "resume":
+                return state == "paused", "it is not paused"
+
+    def perform_worker_operation(self, operation: WorkerOperation, name: str) -> None:
+        self._playground.run_without_delivering_messages(f"{SCENARIO_COMMAND_BY_OPERATION[operation]} {name}")
+
+    def add_worker(self) -> str:
+        name = next(f"w{number}" for number in count(1) if f"w{number}" not in self._playground.current.workers)
+        self._playground.run_without_delivering_messages(f"workers {name}")
+        return f"{name} was started"
+
+    def worker_log_path(self, name: str) -> Path | None:
+        return None
+
+    def submit_sample_job(self, kind: SampleJob) -> str:
+        return self._submit_or_wait(JOB_NAMES_BY_KIND[kind])

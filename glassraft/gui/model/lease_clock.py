@@ -47,9 +47,12 @@ class LeaseClock(Tracker):
         """Return the lease time at a displayed time, or None if no event has reported it."""
         return None if self._offset_ms is None else self._offset_ms + 1000 * self._read_stopwatch(now)
 
-    def set_time(self, lease_time_ms: float, now: float) -> None:
-        """Adopt a lease time that is known from another source than the events."""
-        self._offset_ms = lease_time_ms - 1000 * self._read_stopwatch(now)
+    def record_scripted_time(self, node: int, mono: float) -> None:
+        """Follow a reading of a simulated node's clock. A playground also reports those between the events."""
+        if self._is_scripted and node == self._leader and mono:
+            if self.is_running and self._leader_mono is not None:
+                self._stopwatch_s += max(0.0, mono - self._leader_mono)
+            self._leader_mono = mono
 
     def record_applied_entry(self, index: int, lease_time_ms: int, at: float) -> None:
         """Adopt the lease time of an entry, which is that of its append and not of its application at time `at`."""
@@ -84,10 +87,7 @@ class LeaseClock(Tracker):
 
     @after_replay
     def _follow_scripted_time(self, event: EventRecord, context: EventContext) -> None:
-        if self._is_scripted and event.node == self._leader and event.mono:
-            if self.is_running and self._leader_mono is not None:
-                self._stopwatch_s += max(0.0, event.mono - self._leader_mono)
-            self._leader_mono = event.mono
+        self.record_scripted_time(event.node, event.mono)
 
     @after_replay
     def _follow_leadership(self, event: _LeadershipEvent, context: EventContext) -> None:

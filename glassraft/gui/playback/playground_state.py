@@ -70,6 +70,9 @@ class PlaygroundDisplayState:
             if stops_at_replies and step is path[-1]:
                 end = self._find_next_stop(step.events, first)
             self.model.apply_playground_step(step.events[first:end], step.timers)
+            if end == len(step.events):
+                for node, mono in step.clocks.items():
+                    self.model.workers.clock.record_scripted_time(node, mono)
             self.model.metrics.catalog.results |= step.job_results
         self.step, self._applied_count = path[-1], end
         # Node statuses are known, so kills need not be inferred.

@@ -49,7 +49,7 @@ MIN_CHUNK_BYTES: Final = 1_000
 MIN_HEARTBEAT_S: Final = 0.05
 
 MAX_HELD_MESSAGES: Final = 300
-MAX_TRANSCRIPT_LINES: Final = 12_000
+MAX_TRANSCRIPT_LINES: Final = 15_000
 """Number of messages and state changes that a script may cause, which bounds the memory for their events."""
 MAX_REPLAY_S: Final = 20.0
 """Seconds of real time after which a script is stopped, in case it is slow for a reason that nothing else counts."""
