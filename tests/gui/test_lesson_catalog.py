@@ -37,7 +37,7 @@ def test_catalog_lists_every_scenario_with_unique_title_per_chapter() -> None:
 def test_lesson_numbers_are_sorted_and_leave_room_for_users() -> None:
     numbers = [lesson.lesson_number for lesson in read_chapters(ROOT)[LESSONS_CHAPTER_TITLE]]
     assert numbers == sorted(numbers)
-    assert set(numbers) == {*range(1, 24), *range(81, 88)}  # users number their own lessons from 24
+    assert set(numbers) == {*range(1, 24), *range(81, 89)}  # users number their own lessons from 24
 
 
 @pytest.mark.parametrize(
@@ -56,7 +56,7 @@ def test_find_lesson_returns_file_for_number(number: int, part: int, file: str) 
 
 
 @pytest.mark.parametrize(
-    ("number", "part", "why"), [(0, 1, "1 to 23, 81 to 87"), (24, 1, "1 to 23, 81 to 87"), (5, 3, "1 to 2")]
+    ("number", "part", "why"), [(0, 1, "1 to 23, 81 to 88"), (24, 1, "1 to 23, 81 to 87"), (5, 3, "1 to 2")]
 )
 def test_unknown_lesson_or_part_raises_config_error(number: int, part: int, why: str) -> None:
     with pytest.raises(ConfigError, match=why):
