@@ -1,4 +1,4 @@
-"""What a playground's worker knows after a step. Unlike the queue, it may believe that it has a job that it has lost."""
+"""What a playground's worker knows after a step. It may believe that it still has a job that it has lost."""
 
 from typing import Literal, NamedTuple
 

@@ -23,7 +23,7 @@ from glassraft.gui.model.cluster_model import ClusterModel
 from glassraft.playground.playground import Playground
 
 SCENARIO_COMMAND_BY_OPERATION = {"kill": "crash", "restart": "restart", "pause": "pause", "resume": "resume"}
-"""The scenario script command that performs each operation on a simulated node or worker, such as killing or pausing it."""
+"""The scenario script command that performs each operation on a simulated node or worker."""
 
 JOBS_PER_BURST = 5
 MAX_WORKERS = 8
