@@ -1,4 +1,4 @@
-"""Send a command to a cluster of minimal nodes: submit TEXT, take, finish ID or list."""
+"""Send a command to a cluster of minimal nodes: submit TEXT, take, claim, finish ID [TOKEN] or list."""
 
 import argparse
 import json
@@ -7,7 +7,7 @@ import time
 from contextlib import suppress
 from xmlrpc.client import Fault
 
-from minimal_node import HEARTBEAT_S, NOT_LEADER, PORTS, UNKNOWN_COMMAND, connect
+from minimal_node import HEARTBEAT_S, NOT_LEADER, PORTS, REJECTED, UNKNOWN_COMMAND, connect
 
 PATIENCE_S = 10
 
@@ -43,12 +43,14 @@ def is_rejection(error: Exception) -> bool:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("words", nargs="+", metavar="WORD", help="the command and its argument")
+    parser.add_argument("words", nargs="+", metavar="WORD", help="the command and its arguments")
     parser.add_argument("--ports", type=int, nargs="+", default=PORTS, help="the ports of the nodes")
     args = parser.parse_args()
     result = execute(args.words, args.ports)
     if result == UNKNOWN_COMMAND:
         parser.error(f"no case in the leader's JobQueue.apply matches {args.words}; see --help")
+    if result == REJECTED:
+        sys.exit(REJECTED)
     print(result)
 
 

@@ -6,6 +6,7 @@ Only the main thread uses Tk, and it draws whatever those threads last stored. S
 
 import argparse
 import json
+import math
 import signal
 import socket
 import subprocess
@@ -18,7 +19,7 @@ from itertools import cycle
 from pathlib import Path
 from typing import Any
 
-from minimal_node import HOST, PORTS, connect
+from minimal_node import HOST, PORTS, Lease, connect
 
 try:
     import tkinter as tk
@@ -54,7 +55,7 @@ class ClusterWindow:
         self.statuses: dict[int, dict[str, Any]] = dict.fromkeys(self.ports, NO_STATUS)
         self.message = "none yet."  # The outcome of the last command.
         self.job_texts = cycle(JOB_TEXTS)
-        self.taken_jobs: dict[str, str] = {}  # The window also acts as a worker. These are its unfinished jobs.
+        self.claims: dict[str, str] = {}  # The window also acts as the workers. This is the job ID for each token.
 
         root.title("Minimal Raft cluster")
         root.resizable(False, False)
@@ -105,11 +106,11 @@ class ClusterWindow:
         except Exception:
             self.message = f"n{leader} did not confirm {words[0]}, so its outcome was unknown."
             return
-        if words[0] == "take" and result:
-            self.taken_jobs.update(result)
+        if words[0] == "claim" and result:
+            self.claims[str(result["token"])] = result["id"]
         elif words[0] == "finish":
-            self.taken_jobs.pop(words[1], None)
-        self.message = f"n{leader} committed {words[0]}, and returned {result!r:.40}."
+            self.claims.pop(words[2], None)
+        self.message = f"n{leader} committed {words[0]}, and returned {result!r:.44}."
 
     # The window
 
@@ -135,11 +136,12 @@ class ClusterWindow:
         self.send(["submit", next(self.job_texts)])
 
     def on_take(self) -> None:
-        self.send(["take"])
+        self.send(["claim"])
 
     def on_finish(self) -> None:
-        if job_ids := list(self.taken_jobs):
-            self.send(["finish", job_ids[0]])
+        if claims := list(self.claims.items()):
+            token, job_id = claims[0]  # The oldest claim, even if its lease has expired.
+            self.send(["finish", job_id, token])
         else:
             self.message = "not sent. Take a job before you finish it."
 
@@ -174,7 +176,9 @@ class ClusterWindow:
         if state in ROLE_COLORS:
             text += f"\nterm {status['term']}"
             jobs = json.loads(status["jobs"]).items()
-            queue = ", ".join(fit(f"{job_id}:{job}", QUEUE_WIDTH) for job_id, job in jobs) or "empty"
+            notes = {job_id: describe_lease(Lease(*fields)) for job_id, fields in json.loads(status["leases"]).items()}
+            labels = (fit(f"{job_id}:{job}", QUEUE_WIDTH) + notes.get(job_id, "") for job_id, job in jobs)
+            queue = ", ".join(labels) or "empty"
         self.draw_box(id, 0, NODE_WIDTH, text, fill=ROLE_COLORS.get(state, "light gray"))
         self.draw_box(id, QUEUE_X, QUEUE_WIDTH, fit(queue, QUEUE_WIDTH, lines=3), fill="light yellow")
         commands = json.loads(status["commands"])
@@ -196,7 +200,15 @@ def describe(command: Any) -> str:
         name, *arguments = map(str, json.loads(command))
     except (TypeError, ValueError):  # A solution of the lab may append a no-op of its own, such as None.
         return "no-op"
+    match json.loads(command):
+        case ["claim", float(now_s), _]:
+            arguments = [time.strftime("%H:%M:%S", time.localtime(now_s))]
     return f"{fit(name, ENTRY_WIDTH)}\n{fit(' '.join(arguments), ENTRY_WIDTH)}"
+
+
+def describe_lease(lease: Lease) -> str:
+    remaining_s = math.ceil(lease.until_s - time.time())
+    return f" (token {lease.token}, {remaining_s} s)" if remaining_s > 0 else f" (token {lease.token}, expired)"
 
 
 def fit(text: str, width: int, lines: int = 1) -> str:

@@ -20,7 +20,7 @@ from collections.abc import Callable
 from http.client import HTTPConnection
 from pathlib import Path
 from socketserver import ThreadingMixIn
-from typing import Any, ParamSpec, TypeVar
+from typing import Any, NamedTuple, ParamSpec, TypeVar
 from xmlrpc.client import Fault, ServerProxy, Transport
 from xmlrpc.server import SimpleXMLRPCServer
 
@@ -35,36 +35,67 @@ HEARTBEAT_S = 0.1
 ELECTION_TIMEOUT_S = (0.6, 1.2)
 COMMIT_TIMEOUT_S = 2.0
 RPC_TIMEOUT_S = 3.0
+LEASE_S = 10
 UNKNOWN_COMMAND = "unknown command"
+REJECTED = "rejected: not the job's latest token"
 NOT_LEADER = "not the leader"
 
 P = ParamSpec("P")
 R = TypeVar("R")
 
 
+class Lease(NamedTuple):
+    token: int  # The fencing token is the log index of the claim, so a later claim has a higher one.
+    until_s: float
+
+
 class JobQueue:
-    """The state machine. It is never saved: a restarted node rebuilds it by applying the log again."""
+    """The state machine. It is never saved: a restarted node rebuilds it by applying the log again.
+
+    It never reads a clock, or the nodes would disagree on whether a lease has expired. The time comes from the log.
+    """
 
     def __init__(self) -> None:
         self.jobs: dict[str, str] = {}  # The text of each unfinished job by ID, in the order of delivery.
+        self.leases: dict[str, Lease] = {}  # The latest lease of each job that was ever claimed.
 
-    def apply(self, index: int, command: list[str]) -> object:
+    def apply(self, index: int, command: list[Any]) -> object:
         """Execute the command at a log index and return its result. A job's ID is the index of its submission."""
         match command:  # A syntax error here means that Python is too old. Use 3.15 or newer.
             case ["submit", text]:
                 self.jobs[str(index)] = text
                 return index
-            case ["take"] if not self.jobs:
-                return None
             case ["take"]:
-                job_id = next(iter(self.jobs))
-                self.jobs[job_id] = self.jobs.pop(job_id)  # It moves to the back, and is taken again until finished.
-                return {job_id: self.jobs[job_id]}
-            case ["finish", job_id]:
+                return self.take()
+            case ["claim", float(now_s), lease_s]:  # `Server.execute` has added both numbers.
+                return self.claim(now_s, Lease(token=index, until_s=now_s + lease_s))
+            case ["finish", job_id] if job_id not in self.leases:
                 return self.jobs.pop(job_id, None) is not None
+            case ["finish", job_id, token] if job_id in self.leases and token == str(self.leases[job_id].token):
+                self.jobs.pop(job_id, None)  # The lease stays, so a retry of this command gets the same result.
+                return True
+            case ["finish", _] | ["finish", _, _]:  # Fencing: only the worker with the latest token may finish a job.
+                return REJECTED
             case ["list"]:  # Even a read goes through the log, or a deposed leader could return stale jobs (§8).
                 return self.jobs
         return UNKNOWN_COMMAND  # Any other command is a no-op.
+
+    def take(self) -> object:
+        """Return the next job that was never claimed. It gets no lease, so another worker may take it at once."""
+        for job_id in self.jobs:
+            if job_id not in self.leases:
+                self.jobs[job_id] = self.jobs.pop(job_id)  # It moves to the back of the queue.
+                return {job_id: self.jobs[job_id]}
+        return None
+
+    def claim(self, now_s: float, lease: Lease) -> object:
+        """Lease the next job that has no lease, or whose lease has expired because its worker is dead or slow."""
+        for job_id in self.jobs:
+            if job_id not in self.leases or self.leases[job_id].until_s <= now_s:
+                self.leases[job_id] = lease  # This makes the previous worker's token stale.
+                self.jobs[job_id] = self.jobs.pop(job_id)
+                return {"id": job_id, "text": self.jobs[job_id], "token": lease.token}
+        return None
 
 
 class Server:
@@ -171,7 +202,9 @@ class Server:
 
     def execute(self, words: str) -> str:
         """Commit a command such as '["submit", "x"]' and return its result. JSON escapes what XML cannot carry."""
-        command = json.dumps([str(word) for word in json.loads(words)])  # Only a list of strings may reach `apply`.
+        command = json.dumps([str(word) for word in json.loads(words)])  # Only strings may reach `apply` from a client.
+        if command == '["claim"]':  # Only the leader reads its clock. Every node then applies the same time.
+            command = json.dumps(["claim", time.time(), LEASE_S])
         with self.lock:
             if self.raft.role != "leader":
                 raise Fault(1, NOT_LEADER)
@@ -193,6 +226,7 @@ class Server:
                 "commit_index": self.raft.commit_index,
                 "commands": json.dumps([entry.command for entry in self.raft.log]),
                 "jobs": json.dumps(self.queue.jobs, default=str),
+                "leases": json.dumps(self.queue.leases),
             }
 
     # The threads

@@ -202,8 +202,9 @@ def test_crashed_node_restarts_with_the_corrected_file(open_window: OpenWindow, 
 
 
 QUEUE_SESSION = r"""
-import sys, tkinter
-from minimal_cluster import ClusterWindow, describe
+import re, sys, tkinter
+from unittest import mock
+from minimal_cluster import ClusterWindow, Lease, describe, describe_lease
 from tests.support.live_cluster import eventually
 
 root = tkinter.Tk()
@@ -229,8 +230,14 @@ def act():
     assert "Take a job before" in window.message
     press("Submit", "term 1 submit wash", "2:wash")
     press("Submit", "2:wash, 3:cook")
-    press("Take", "term 1 take", "3:cook, 2:wash")
-    press("Finish", "term 1 finish 2", "3:cook")
+    press("Take")
+    eventually(lambda: any(text.startswith("3:cook, 2:wash (token 4, ") for text in read_texts()))
+    assert any(re.fullmatch(r"term 1 claim \d\d:\d\d:\d\d", text) for text in read_texts())
+    for now_s, note in ((96.5, " (token 4, 4 s)"), (100.0, " (token 4, expired)")):
+        with mock.patch("time.time", return_value=now_s):
+            assert describe_lease(Lease(4, 100.0)) == note
+    press("Finish", "term 1 finish 2 4", "3:cook")
+    assert not window.claims
     window.kill(1)
     wait_for("lost with its memory")
     window.start(1)

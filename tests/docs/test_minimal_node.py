@@ -11,6 +11,7 @@ import socket
 import subprocess
 import sys
 import threading
+import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
@@ -24,7 +25,7 @@ from xmlrpc.client import Fault
 import pytest
 
 from examples import minimal_node
-from examples.minimal_node import connect
+from examples.minimal_node import LEASE_S, REJECTED, UNKNOWN_COMMAND, JobQueue, connect
 from glassraft.lab import reference
 from tests.support.examples import find_examples
 from tests.support.live_cluster import PortAllocator, eventually
@@ -100,6 +101,23 @@ def minimal_cluster(tmp_path: Path, ports: PortAllocator) -> Iterator[MakeCluste
         process.wait()
 
 
+def read_transcripts() -> list[list[tuple[str, str]]]:
+    """Return the commands of each of the tutorial's console blocks, with their output."""
+    return [re.findall(r"\$ (.+)\n(.+\n)", block) for block in find_examples(TUTORIAL, "console")]
+
+
+def start_leader() -> minimal_node.Server:
+    """Return the leader of a cluster of one, in this process. It loads the state file of its predecessor."""
+    server = minimal_node.Server(reference.Raft, 1, {1: 1})
+    server.handle(server.raft.on_election_timeout)
+    return server
+
+
+def apply_all(*commands: list[Any]) -> list[object]:
+    queue = JobQueue()
+    return [queue.apply(index, command) for index, command in enumerate(commands, start=1)]
+
+
 def test_node_imports_only_the_standard_library_and_the_lab() -> None:
     source = NODE.read_text(encoding="utf-8")
     modules = re.findall(r"^\s*(?:from|import) (glassraft\.\w+|\w+)", source, re.MULTILINE)
@@ -116,7 +134,7 @@ def test_tutorial_works_as_printed(minimal_cluster: MakeCluster) -> None:
     outputs = re.sub(r"\d+", "N", "".join(map(cluster.output, (1, 2, 3))))
     assert all(line in outputs for line in re.sub(r"\d+", "N", election).splitlines())
 
-    before, after = (re.findall(r"\$ (.+)\n(.+\n)", block) for block in find_examples(TUTORIAL, "console"))
+    before, after, *_ = read_transcripts()
     [(submit, printed_id)] = before
     job_id = str(int(cluster.run(submit).stdout))
     leader = cluster.leader()
@@ -128,6 +146,94 @@ def test_tutorial_works_as_printed(minimal_cluster: MakeCluster) -> None:
     cluster.start(leader)
     eventually(lambda: 'command=["list"]' in cluster.output(leader).partition('["finish"')[2])
     assert "applied index=1 " in cluster.output(leader)
+
+
+def test_experiment_with_leases_works_as_printed(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setitem(sys.modules, "minimal_node", minimal_node)
+    monkeypatch.setattr(minimal_node, "connect", lambda port: SimpleNamespace(Status=dict, Execute=leader.execute))
+    client = runpy.run_path(str(NODE.with_name("minimal_client.py")))["main"]
+    submit, finish, first_worker, second_worker = read_transcripts()
+    for now_s, commands in ((0.0, submit), (1.0, finish + first_worker), (1.0 + LEASE_S, second_worker)):
+        clock = SimpleNamespace(time=Mock(return_value=now_s), monotonic=lambda: 0.0)
+        monkeypatch.setattr(minimal_node, "time", clock)
+        leader = start_leader()
+        for command, output in commands:
+            monkeypatch.setattr(sys, "argv", shlex.split(command)[1:])
+            if output.startswith("rejected"):
+                with pytest.raises(SystemExit, match=output.strip()):
+                    client()
+            else:
+                client()
+                assert capsys.readouterr().out == output
+
+
+def test_job_is_claimed_again_only_after_its_lease_has_expired() -> None:
+    times_s = (100.0, 109.9, 50.0, 110.0, 119.9)  # The third is from a leader whose clock is behind.
+    _, *claims = apply_all(["submit", "a"], *(["claim", now_s, 10] for now_s in times_s))
+    assert claims == [{"id": "1", "text": "a", "token": 2}, None, None, {"id": "1", "text": "a", "token": 5}, None]
+
+
+def test_only_the_latest_token_finishes_a_job_however_often_it_is_sent() -> None:
+    history = [["submit", "a"], ["claim", 0.0, 10], ["claim", 10.0, 10]]
+    wrong = [["finish", "1", "2"], ["finish", "1", "4"], ["finish", "1", "x"], ["finish", "1"], ["finish", "9", "3"]]
+    assert apply_all(*history, *wrong, ["list"])[3:] == [REJECTED] * 5 + [{"1": "a"}]
+    latest = ["finish", "1", "3"]
+    assert apply_all(*history, latest, *wrong, latest, ["claim", 99.0, 10])[3:] == [True, *[REJECTED] * 5, True, None]
+
+
+def test_late_worker_finishes_its_job_if_no_other_has_claimed_it() -> None:
+    history = [["submit", "a"], ["submit", "b"], ["claim", 0.0, 10], ["claim", 99.0, 10]]
+    assert apply_all(*history, ["finish", "1", "3"], ["list"])[4:] == [True, {"2": "b"}]
+
+
+def test_take_skips_a_claimed_job() -> None:
+    results = apply_all(["submit", "a"], ["claim", 0.0, 10], ["take"], ["submit", "b"], ["take"], ["take"])
+    assert results[2:] == [None, 4, {"4": "b"}, {"4": "b"}]
+
+
+def test_replay_ignores_the_clock_and_an_edited_lease_length(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir(tmp_path)
+    clock = SimpleNamespace(time=Mock(side_effect=[100.0, 100.0 + LEASE_S]), monotonic=lambda: 0.0)
+    monkeypatch.setattr(minimal_node, "time", clock)
+    leader = start_leader()
+    for words in ('["submit", "a"]', '["claim"]', '["claim"]'):
+        leader.execute(words)
+    assert json.loads(leader.execute('["claim", 1e99, 10]')) == UNKNOWN_COMMAND  # A client cannot supply the time.
+    monkeypatch.setattr(minimal_node, "LEASE_S", 1000)
+    assert start_leader().queue.leases == leader.queue.leases == {"2": (4, 100.0 + 2 * LEASE_S)}
+
+
+def test_state_file_from_before_leases_gives_the_same_queue(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir(tmp_path)
+    commands = ["no-op", "submit a", "submit b", "submit c", "take", "take", "finish 3", "finish 4 5", "claim 1.0 10"]
+    log = [[0, None], *([1, json.dumps(command.split())] for command in commands)]
+    Path("minimal-1-of-1.json").write_text(json.dumps([1, 1, log]))
+    leader = start_leader()
+    assert leader.execute('["list"]') == '{"4": "c", "2": "a"}'
+    assert json.loads(leader.execute('["claim"]'))["id"] == "4"
+
+
+@pytest.mark.lengthy
+def test_new_leader_hands_out_a_dead_workers_job_and_rejects_its_token(minimal_cluster: MakeCluster) -> None:
+    cluster = minimal_cluster(3)
+    for id in cluster.ports:
+        cluster.start(id)
+    job_id = str(cluster.execute("submit", "pay"))
+
+    def claim() -> int:
+        while (claimed := cluster.execute("claim")) is None or claimed["id"] != job_id:
+            time.sleep(0.5)
+        return int(claimed["token"])
+
+    stale = claim()
+    cluster.kill(cluster.leader())
+    latest = claim()
+    assert latest > stale
+    results = [cluster.execute("finish", job_id, str(token)) for token in (stale, latest, stale, latest)]
+    assert results == [REJECTED, True, REJECTED, True]
 
 
 @pytest.mark.lengthy
