@@ -12,7 +12,7 @@ from glassraft.evaluation.competitors.rounds import SystemResults
 from glassraft.evaluation.competitors.task_queues import cli, systems
 from glassraft.evaluation.competitors.task_queues.measurements import RoundResult
 from glassraft.evaluation.harness.cluster_settings import ClusterSettings
-from glassraft.evaluation.harness.load_test_results import format_size
+from glassraft.evaluation.harness.load_test_results import describe_repetitions, format_size
 from glassraft.evaluation.published import tables
 from glassraft.util.plurals import format_count
 from tests.support.scripts import ROOT
@@ -112,29 +112,41 @@ def describe_scenario_cluster(run: dict[str, str]) -> str:
     timeouts_ms = int(run["election_timeout_min_ms"]), int(run["election_timeout_max_ms"])
     options = RaftOptions(**{name: run[name] == "1" for name in RaftOptions.__slots__})
     settings = ClusterSettings(Timings(int(run["heartbeat_ms"]), timeouts_ms), options)
-    return f"Glassraft {read_release('evaluation')}, {run['nodes']} nodes, {settings}:"
+    return f"Glassraft {read_release('evaluation')}, {run['nodes']} nodes, {settings}."
 
 
-def format_scenario_row(case: str, run: dict[str, str]) -> Sequence[str]:
-    jobs = int(run["submissions"])
-    assert (run["leader_killed"] == "1") == ("killed" in case)
-    assert int(run["acknowledged"]) == jobs, "the README says that every submission was acknowledged"
-    unplanned = int(run["elections"]) - 1 - int(run["leader_killed"])
-    note = f", {format_count(unplanned, 'unplanned election')}" if unplanned > 0 else ""
+def format_scenario_row(case: str, runs: Sequence[dict[str, str]]) -> Sequence[str]:
+    """Return the medians of a case's runs, with the range of the throughput if there are several."""
+
+    def median(column: str) -> float:
+        return statistics.median(float(run[column]) for run in runs)
+
+    jobs = int(runs[0]["submissions"])
+    assert (runs[0]["leader_killed"] == "1") == ("killed" in case)
+    assert all(int(run["acknowledged"]) == jobs for run in runs), "the README says that no submission fails"
+    unplanned = sum(max(0, int(run["elections"]) - 1 - int(run["leader_killed"])) for run in runs)
+    note = f", {format_count(unplanned, 'unplanned election')}" if unplanned else ""
+    rates = [float(run["jobs_per_s"]) for run in runs]
+    rate_range = f" ({min(rates):,.0f} to {max(rates):,.0f})" if len(runs) > 1 else ""
     return (
-        f"{case}: {jobs:,} jobs of {format_size(int(run['payload_bytes']))}{note}",
-        f"{float(run['jobs_per_s']):,.0f}",
-        f"{float(run['client_p50_ms']):,.0f}",
-        f"{float(run['client_max_ms']):,.0f}",
-        f"{int(run['sent_under_load']) / jobs:.1f}",
-        f"{int(run['lost_under_load']):,}",
+        f"{case}: {jobs:,} jobs of {format_size(int(runs[0]['payload_bytes']))}{note}",
+        f"{median('jobs_per_s'):,.0f}{rate_range}",
+        f"{median('client_p50_ms'):,.0f}",
+        f"{median('client_max_ms'):,.0f}",
+        f"{median('sent_under_load') / jobs:.1f}",
+        f"{median('lost_under_load'):,.0f}",
     )
 
 
 def readme_scenarios_table() -> Sequence[str]:
-    """Return the smallest and largest run of each scenario, and a failover. The plots label the other figures."""
+    """Return the smallest and largest case of each scenario, and a failover. The plots label the other figures."""
     runs = read_rows("evaluation")
-    counts, sizes = ([each for each in runs if each["scenario"] == name] for name in ("messages", "payload"))
+    by_case = defaultdict(list)
+    for run in runs:
+        by_case[run["scenario"], run["submissions"], run["payload_bytes"], run["leader_killed"]].append(run)
+    counts, sizes = (
+        [each for each in by_case.values() if each[0]["scenario"] == name] for name in ("messages", "payload")
+    )
     cases = {"Few": counts[0], "Many": counts[-2], "Small": sizes[0], "Large": sizes[-2], "Leader killed": counts[-1]}
     headings = [
         "Case",
@@ -144,8 +156,11 @@ def readme_scenarios_table() -> Sequence[str]:
         "Messages between nodes, per job",
         "Lost messages",
     ]
-    rows = [format_scenario_row(case, run) for case, run in cases.items()]
-    return [describe_scenario_cluster(runs[0]), "", *format_table(headings, rows)]
+    rows = [format_scenario_row(case, case_runs) for case, case_runs in cases.items()]
+    method = describe_repetitions(map(len, cases.values()))
+    if len(runs) > len(by_case):
+        method += " Ranges are in parentheses."
+    return [describe_scenario_cluster(runs[0]), method, "", *format_table(headings, rows)]
 
 
 GENERATORS_BY_SECTION: dict[str, Callable[[], Sequence[str]]] = {

@@ -30,7 +30,7 @@ def runs(monkeypatch):
     """Record the node count, the settings and the kill of each run, instead of starting its cluster."""
     recorded = set()
 
-    def record(spec, nodes, seed, advance, settings):
+    def record(spec, nodes, seed, advance, settings, log_directory):
         recorded.add((nodes, settings, spec.kill))
         return make_result(spec)
 
@@ -93,7 +93,7 @@ def test_real_run_copies_the_settings_but_leaves_addresses_and_data_alone(monkey
     monkeypatch.setattr(load_and_payload, "plan_load_and_payload_runs", lambda quick: [spec])
     with socket.create_server(("127.0.0.1", 0)) as listener:
         write_config(tmp_path, [listener.getsockname()[1], 1, 2])
-        assert main(["--config", "config.json", "--out", "out"]) == 0
+        assert main(["--config", "config.json", "--out", "out", "--rounds", "1"]) == 0
         listener.setblocking(False)
         with pytest.raises(BlockingIOError):
             listener.accept()

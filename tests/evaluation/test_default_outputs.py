@@ -44,4 +44,5 @@ def test_run_without_out_writes_only_to_an_ignored_directory(monkeypatch, tmp_pa
     assert main(arguments.split()) == 0
     [directory] = Path().iterdir()
     assert is_ignored_by_git(directory)
-    assert sorted(file.name for file in directory.iterdir()) == ["evaluation.csv", "messages.png", "payload.png"]
+    names = sorted(file.name for file in directory.iterdir())
+    assert names == ["evaluation-logs", "evaluation.csv", "messages.png", "payload.png"]

@@ -39,7 +39,7 @@ def test_table_labels_each_run_and_is_aligned():
 
 
 def test_table_and_csv_show_a_failover_that_delays_a_single_submission(tmp_path):
-    assert format_table(RESULTS).splitlines()[3].split()[-6:] == ["200", "2.0", "900.0", "400", "4.0", "9"]
+    assert format_table(RESULTS).splitlines()[3].split()[-7:] == ["200", "-", "2.0", "900.0", "400", "4.0", "9"]
     write_csv(RESULTS, tmp_path / "out.csv")
     with (tmp_path / "out.csv").open(newline="") as file:
         row = next(csv.DictReader(file))

@@ -58,7 +58,7 @@ def test_complete_run_writes_every_published_csv_file_to_the_default_directory(m
     assert main(["all"]) == 0
     assert list_names(tmp_path) == ["evaluation-report"]
     published = sorted(path.name for path in (ROOT / "docs" / "evaluation").glob("*.csv"))
-    assert list_names(tmp_path / "evaluation-report") == published
+    assert list_names(tmp_path / "evaluation-report") == sorted([*published, "evaluation-logs"])
 
 
 def test_scenarios_have_the_cluster_of_the_readme_command():

@@ -2,10 +2,12 @@
 
 import csv
 import math
-from collections.abc import Sequence
+import statistics
+from collections import Counter
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Literal
+from typing import Literal, NamedTuple
 
 from glassraft import __version__
 from glassraft.evaluation.harness.cluster_settings import DEFAULT_CLUSTER_SETTINGS, ClusterSettings
@@ -89,9 +91,52 @@ class LoadRunResult:
         return MessageCount(sum(count.sent for count in counts), sum(count.received for count in counts))
 
 
+class Spread(NamedTuple):
+    """The median and the range of one figure over the runs of a case."""
+
+    median: float
+    low: float
+    high: float
+
+
+@dataclass(frozen=True, slots=True)
+class CaseResults:
+    """The runs that had the same parameters, one per round."""
+
+    spec: LoadRunSpec
+    runs: Sequence[LoadRunResult]
+
+    def summarize(self, figure: Callable[[LoadRunResult], float]) -> Spread:
+        values = [figure(run) for run in self.runs]
+        return Spread(statistics.median(values), min(values), max(values))
+
+
+def group_by_case(results: Sequence[LoadRunResult]) -> list[CaseResults]:
+    specs = dict.fromkeys(result.spec for result in results)
+    return [CaseResults(spec, [result for result in results if result.spec == spec]) for spec in specs]
+
+
+def describe_repetitions(run_counts: Iterable[int]) -> str:
+    """Return a sentence on how many runs the cases had. The counts differ if the evaluation ended early."""
+    counts = sorted(set(run_counts))
+    if counts == [1]:
+        return "Each case ran once."
+    return f"Each figure is the median of {' or '.join(map(str, counts))} runs, in alternating rounds."
+
+
+def _number_rounds(results: Sequence[LoadRunResult]) -> list[tuple[int, LoadRunResult]]:
+    """Pair each run with its round, from 1. The runs must be in the order in which they were measured."""
+    counts: Counter[LoadRunSpec] = Counter()
+    numbered = []
+    for result in results:
+        counts[result.spec] += 1
+        numbered.append((counts[result.spec], result))
+    return numbered
+
+
 def write_csv(results: Sequence[LoadRunResult], path: Path) -> None:
     """Write a CSV file with one row per run and units in the column names. Raise `OSError` on failure."""
-    rows = [_make_csv_row(result) for result in results]
+    rows = [_make_csv_row(result) | {"round": number} for number, result in _number_rounds(results)]
     with path.open("w", newline="", encoding="utf-8") as file:
         writer = csv.DictWriter(file, fieldnames=list(rows[0]) if rows else [], lineterminator="\n")
         writer.writeheader()
@@ -132,29 +177,37 @@ def _percentile_columns(name: str, times: Percentiles) -> dict[str, object]:
 
 
 def format_table(results: Sequence[LoadRunResult]) -> str:
-    """Format load benchmark results as a text table with one line per run."""
+    """Format load benchmark results as a text table with one line of medians per case."""
     head = (
-        f"{'run':<30}{'submissions/s':>13}{'median ms':>11}{'slowest ms':>12}{'messages':>10}{'per job':>9}"
-        f"{'lost_under_load':>17}"
+        f"{'case':<28}{'submissions/s':>13}{'range':>14}{'median ms':>11}{'slowest ms':>12}{'messages':>10}"
+        f"{'per job':>9}{'lost_under_load':>17}"
     )
-    lines = [head, "-" * len(head)]
-    for result in results:
-        messages = result.metrics.messages_under_load
-        lines.append(
-            f"{result.spec!s:<30}{result.metrics.jobs_per_s:>13.0f}"
-            f"{result.median_latency_ms:>11.1f}{result.max_latency_ms:>12.1f}"
-            f"{messages.sent:>10}{result.messages_per_job:>9.1f}{messages.lost:>17}"
-        )
+    cases = group_by_case(results)
+    lines = [head, "-" * len(head), *map(_format_case, cases), describe_repetitions(len(case.runs) for case in cases)]
     return "\n".join([*lines, *TABLE_LEGEND, *describe_unplanned_elections(results)])
 
 
+def _format_case(case: CaseResults) -> str:
+    rate = case.summarize(lambda run: run.metrics.jobs_per_s)
+    rate_range = f"{rate.low:.0f} to {rate.high:.0f}" if len(case.runs) > 1 else "-"
+    return (
+        f"{case.spec!s:<28}{rate.median:>13.0f}{rate_range:>14}"
+        f"{case.summarize(lambda run: run.median_latency_ms).median:>11.1f}"
+        f"{case.summarize(lambda run: run.max_latency_ms).median:>12.1f}"
+        f"{case.summarize(lambda run: run.metrics.messages_under_load.sent).median:>10.0f}"
+        f"{case.summarize(lambda run: run.messages_per_job).median:>9.1f}"
+        f"{case.summarize(lambda run: run.metrics.messages_under_load.lost).median:>17.0f}"
+    )
+
+
 def describe_unplanned_elections(results: Sequence[LoadRunResult]) -> list[str]:
-    """Return a line for each run that had unplanned elections, because its figures may include the wait for them."""
-    return [
-        f"{result.spec}: {format_count(result.unplanned_elections, 'unplanned election')}"
-        for result in results
-        if result.unplanned_elections
-    ]
+    """Return a line for each case that had unplanned elections, because its figures may include the wait for them."""
+    lines = []
+    for case in group_by_case(results):
+        if counts := [run.unplanned_elections for run in case.runs if run.unplanned_elections]:
+            where = f" in {len(counts)} of {len(case.runs)} runs" if len(case.runs) > 1 else ""
+            lines.append(f"{case.spec}: {format_count(sum(counts), 'unplanned election')}{where}")
+    return lines
 
 
 def format_size(count: int) -> str:

@@ -12,11 +12,15 @@ from typing import Any
 from glassraft import __version__
 from glassraft.errors import GlassraftError
 from glassraft.evaluation.harness.load_test_results import (
+    CaseResults,
     LoadRunResult,
     LoadRunSpec,
+    Spread,
     VariedParameterName,
+    describe_repetitions,
     describe_unplanned_elections,
     format_size,
+    group_by_case,
 )
 from glassraft.util.plurals import format_count
 
@@ -30,22 +34,29 @@ class NoMatplotlib(GlassraftError):
 
 
 def plot_parameter_sweep(results: Sequence[LoadRunResult], scenario: VariedParameterName, path: Path) -> None:
-    """Plot the runs that vary one parameter, such as the payload size, to `path`. May raise `NoMatplotlib`."""
+    """Plot the median and range of each case of one scenario to `path`. May raise `NoMatplotlib`."""
     runs = [result for result in results if result.spec.scenario == scenario]
-    with create_plot(path, 1, 4, figsize=(12.6, 3.7), width_ratios=(1.1, 1, 1, 1)) as (figure, panels):
+    cases = group_by_case(runs)
+    rates = [case.summarize(lambda run: run.metrics.jobs_per_s) for case in cases]
+    messages_per_job = [case.summarize(lambda run: run.messages_per_job) for case in cases]
+    losses = [case.summarize(lambda run: run.metrics.messages_under_load.lost) for case in cases]
+    with create_plot(path, 1, 4, figsize=(13.6, 4.0), width_ratios=(1.1, 1, 1, 1)) as (figure, panels):
         latency, throughput, messages, lost = panels
-        _draw_latency(latency, runs)
-        _draw_bars(throughput, "Submissions per second", GREEN, [run.metrics.jobs_per_s for run in runs])
-        _draw_bars(messages, "Messages between nodes, per job", BLUE, [run.messages_per_job for run in runs], digits=1)
-        _draw_bars(lost, "Lost messages", ORANGE, [run.metrics.messages_under_load.lost for run in runs])
-        labels = [_format_tick_label(run.spec) for run in runs]
+        _draw_latency(latency, cases)
+        _draw_bars(throughput, "Submissions per second", GREEN, rates)
+        _draw_bars(messages, "Messages between nodes, per job", BLUE, messages_per_job, digits=1)
+        _draw_bars(lost, "Lost messages", ORANGE, losses)
+        labels = [_format_tick_label(case.spec) for case in cases]
         for axes in panels:
-            axes.set_xticks(range(len(runs)), labels, fontsize=8.5)
+            axes.set_xticks(range(len(cases)), labels, fontsize=8.5)
             axes.set_xlabel(X_AXIS_LABELS[scenario])
         title = f"{PLOT_TITLES[scenario]}: {_describe_common_parameters(runs)}"
         figure.suptitle(title, x=0.01, ha="left", fontsize=12, weight="bold")
         if runs:
-            notes = [f"Glassraft {__version__}: {runs[0].settings}", *describe_unplanned_elections(runs)]
+            method = describe_repetitions(len(case.runs) for case in cases)
+            if len(runs) > len(cases):
+                method += " Whiskers show the lowest and the highest value."
+            notes = [method, f"Glassraft {__version__}: {runs[0].settings}", *describe_unplanned_elections(runs)]
             figure.supxlabel("\n".join(notes), x=0.01, ha="left", fontsize=9, color=GREY)
         figure.get_layout_engine().set(w_pad=0.1, h_pad=0.08)
 
@@ -102,19 +113,20 @@ MATPLOTLIB_STYLE: dict[str, object] = {
 }
 
 
-def _draw_latency(axes: Any, runs: Sequence[LoadRunResult]) -> None:
-    """Plot the median and the slowest submission of each run, on a scale that also fits a failover."""
-    series = (
-        ("slowest", PINK, "^", 6, [run.max_latency_ms for run in runs]),
-        ("median", BLUE, "o", -13, [run.median_latency_ms for run in runs]),
-    )
-    for name, colour, marker, label_offset, values in series:
-        axes.plot(values, marker, color=colour, label=name)
-        for position, value in enumerate(values):
-            placement = {"xytext": (0, label_offset), "textcoords": "offset points", "ha": "center"}
-            axes.annotate(f"{value:,.0f}", (position, value), fontsize=8.5, **placement)
+def _draw_latency(axes: Any, cases: Sequence[CaseResults]) -> None:
+    """Plot the median and the slowest submission of each case, on a scale that also fits a failover."""
+    slowest = [case.summarize(lambda run: run.max_latency_ms) for case in cases]
+    typical = [case.summarize(lambda run: run.median_latency_ms) for case in cases]
+    for name, colour, marker, spreads in (("slowest", PINK, "^", slowest), ("median", BLUE, "o", typical)):
+        axes.plot([each.median for each in spreads], marker, color=colour, label=name)
+        _draw_ranges(axes, spreads, colour)
+        rise = 2 if name == "slowest" else -3  # This separates the labels of two close values.
+        for position, spread in enumerate(spreads):
+            placement = {"xytext": (-6, rise), "textcoords": "offset points", "ha": "right", "va": "center"}
+            axes.annotate(f"{spread.median:,.0f}", (position, spread.median), fontsize=8.5, **placement)
     axes.set_yscale("log")
-    axes.margins(x=0.12, y=0.15)
+    axes.margins(y=0.1)
+    axes.set_xlim(-0.7, len(cases) - 0.7)
     label_logarithmic_axis(axes.yaxis)
     axes.grid(axis="y")
     # Inside the axes, the legend's markers would look like measurements.
@@ -122,14 +134,25 @@ def _draw_latency(axes: Any, runs: Sequence[LoadRunResult]) -> None:
     axes.set_title("Latency at the client (ms, log scale)")
 
 
-def _draw_bars(axes: Any, title: str, colour: str, values: Sequence[float], digits: int = 0) -> None:
-    """Plot one bar per run. Each is labelled with its value, so the panel needs no scale."""
-    bars = axes.bar(range(len(values)), values, width=0.62, color=colour)
-    axes.bar_label(bars, labels=[f"{value:,.{digits}f}" for value in values], padding=2, fontsize=8.5)
-    axes.set_ylim(0, 1.12 * max([1.0, *values]))
-    axes.set_yticks([])
-    axes.spines["left"].set_visible(False)
+def _draw_bars(axes: Any, title: str, colour: str, spreads: Sequence[Spread], digits: int = 0) -> None:
+    """Plot one bar per case, labelled with its median. Its range is to the right of that label."""
+    axes.bar(range(len(spreads)), [each.median for each in spreads], width=0.8, color=colour)
+    _draw_ranges(axes, spreads, "black", shift=0.28)
+    for position, spread in enumerate(spreads):
+        placement = {"xytext": (0, 3), "textcoords": "offset points", "ha": "center"}
+        axes.annotate(f"{spread.median:,.{digits}f}", (position - 0.1, spread.median), fontsize=8.5, **placement)
+    axes.set_ylim(0, 1.12 * max([1.0, *(each.high for each in spreads)]))
+    axes.margins(x=0.02)
+    axes.locator_params(axis="y", nbins=5, integer=True)
+    axes.set_axisbelow(True)
+    axes.grid(axis="y")
     axes.set_title(title)
+
+
+def _draw_ranges(axes: Any, spreads: Sequence[Spread], colour: str, shift: float = 0.0) -> None:
+    for position, spread in enumerate(spreads):
+        if spread.low < spread.high:
+            axes.plot([position + shift] * 2, [spread.low, spread.high], "_-", markersize=5, linewidth=1, color=colour)
 
 
 def _format_tick_label(spec: LoadRunSpec) -> str:
