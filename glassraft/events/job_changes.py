@@ -23,7 +23,7 @@ FAILURE_CAUSES: Final = frozenset(("failed", "lease_expired", "timed_out"))
 
 _ATTEMPT_CAUSES: Final = FAILURE_CAUSES | {"taken", "completed"}
 
-_LEASE_EXPIRY_CAUSES: Final = frozenset(("lease_expired", "never_started"))
+LEASE_EXPIRY_CAUSES: Final = frozenset(("lease_expired", "never_started"))
 
 _MoveRows = Sequence[tuple[int | str, JobState, JobState]]
 
@@ -73,9 +73,9 @@ def count_job_changes(event: records.Apply) -> JobChangeCounts:
 def find_expired_leases(event: records.Apply) -> dict[int, list[str]]:
     """Return the jobs whose leases expired, by the index of the entry. An event without any is not decoded."""
     jobs_by_index: dict[int, list[str]] = {}
-    if any(cause in _LEASE_EXPIRY_CAUSES for _, _, cause, _ in event.causes):
+    if any(cause in LEASE_EXPIRY_CAUSES for _, _, cause, _ in event.causes):
         for change in decode_apply(event).changes:
-            if change.cause in _LEASE_EXPIRY_CAUSES and change.log_index is not None:
+            if change.cause in LEASE_EXPIRY_CAUSES and change.log_index is not None:
                 jobs_by_index.setdefault(change.log_index, []).append(change.job)
     return jobs_by_index
 

@@ -1,7 +1,7 @@
 """The English sentences that describe a cluster's events, for the window, the nodes' logs and the `logs` command.
 
 The input is the typed records of `glassraft.events`. Text is rendered last, from a statement (statement.py) that tests
-can check. entry_statements.py and job_statements.py describe what happened to entries and jobs.
+can check. entry_statements.py, job_statements.py and attempt_statements.py describe entries, jobs and workers.
 single_event_descriptions.py chooses the statements about nodes, which are defined in
 node_records.py, election_records.py and replication_records.py. For a student's Raft, student_event_descriptions.py
 supplies records that give no reasons. entry_names.py and node_and_job_wording.py contain the shared vocabulary.

@@ -2,10 +2,11 @@
 
 from collections import Counter
 from collections.abc import Mapping
-from dataclasses import dataclass
-from typing import Final, NamedTuple, assert_never
+from dataclasses import dataclass, replace
+from typing import Final, NamedTuple, Self, assert_never
 
-from glassraft.events.job_changes import JobChange, JobState
+from glassraft.events import records
+from glassraft.events.job_changes import LEASE_EXPIRY_CAUSES, JobChange, JobState
 from glassraft.narration.node_and_job_wording import format_entry_range
 from glassraft.narration.statement import Statement
 from glassraft.util.plurals import format_count, format_list
@@ -28,6 +29,11 @@ _FAILURE_KIND_PHRASES: Final[Mapping[str | None, str]] = {
 }
 
 
+class ExpiredLease(NamedTuple):
+    worker: str
+    token: int
+
+
 @dataclass(frozen=True, slots=True)
 class JobChanged(Statement):
     """A node applied the entries `first` to `last`, one of which changed the job that the window calls `name`."""
@@ -39,12 +45,20 @@ class JobChanged(Statement):
     earlier_changes: tuple[JobChange, ...] = ()
     """The changes that those entries made to the same job before `change`."""
     shows_id: bool = True
+    lease: ExpiredLease | None = None
+    """The lease whose expiry caused `change`."""
+
+    def with_expiry(self, event: records.LeaseExpired) -> Self:
+        """Return this statement with the event's worker and token if it is about that expiry, or else unchanged."""
+        change = self.change
+        if (change.log_index, change.job, change.before) != (event.index, event.job, "running"):
+            return self
+        return replace(self, lease=ExpiredLease(event.worker, event.token)) if change.after == event.state else self
 
     @property
     def text(self) -> str:
-        id = self.change.job
-        job = f"{self.name} ({id})" if self.shows_id and self.name != id else self.name
-        predicates = [describe_change(change) for change in (*self.earlier_changes, self.change)]
+        job = format_job(self.name, self.change.job, shows_id=self.shows_id)
+        predicates = [*map(describe_change, self.earlier_changes), describe_change(self.change, self.lease)]
         return f"applies {format_entry_range(self.first, self.last)}: job {job} {format_list(predicates)}"
 
 
@@ -67,11 +81,15 @@ class JobsChanged(Statement):
         return f"applies {format_entry_range(self.first, self.last)}: {', '.join(parts)}"
 
 
-def describe_change(change: JobChange) -> str:
+def format_job(name: str, id: str, *, shows_id: bool) -> str:
+    return f"{name} ({id})" if shows_id and name != id else name
+
+
+def describe_change(change: JobChange, lease: ExpiredLease | None = None) -> str:
     """Return the words that follow a job's name, such as "is dead (attempt 3, its lease expired)"."""
     predicate = _choose_wording(change.before, change.after).for_one
     if change.worker is not None:
-        predicate += f" by worker {change.worker}"
+        predicate += f" by worker {change.worker} with token {change.log_index}"
     details = []
     if change.task is not None:
         details.append(f"task {change.task}")
@@ -79,8 +97,11 @@ def describe_change(change: JobChange) -> str:
         details.append(f"attempt {change.attempt}")
     if change.failure_kind in _FAILURE_KIND_PHRASES:
         details.append(_FAILURE_KIND_PHRASES[change.failure_kind])
-    elif change.cause in CAUSE_PHRASES:
+    elif change.cause in CAUSE_PHRASES and not (lease and change.cause in LEASE_EXPIRY_CAUSES):
         details.append(CAUSE_PHRASES[change.cause])
+    if lease is not None:
+        expired = "expired without a renewal" if change.cause == "never_started" else "expired"
+        details.append(f"the lease of worker {lease.worker} with token {lease.token} {expired}")
     return f"{predicate} ({', '.join(details)})" if details else predicate
 
 

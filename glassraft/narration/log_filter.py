@@ -13,7 +13,8 @@ from glassraft.jobqueue.ids import format_job_id
 EVENT_TYPES_BY_KIND: Final[Mapping[str, tuple[str, ...]]] = {
     "election": ("term", "role", "leader", "vote", "votes", "pre_vote", "pre_votes", "transfer"),
     "replication": ("append", "truncate", "commit", "progress"),
-    "job": ("apply",),
+    "job": ("apply", "lease_expired", "rejected", "payment"),
+    "worker": ("worker",),
     "snapshot": ("compact", "snapshot", "doubt", "install"),
     "membership": ("membership",),
     "network": ("links", "slow_replication", "lost"),

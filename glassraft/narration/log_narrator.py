@@ -21,7 +21,7 @@ SUMMARY_INTERVAL_S: Final = 1.0
 
 
 class LogLine(NamedTuple):
-    """One sentence of a printed log. It follows the node's name, and `node` is 0 for a scenario's comment."""
+    """One sentence of a printed log. It follows the node's name. `node` is 0 for a comment or a worker."""
 
     ts: float
     node: int

@@ -122,8 +122,9 @@ class LogPrinter:
 
     def _format(self, line: LogLine) -> str:
         """Format a line with its local time, preceded by a heading if it is the first of its day."""
-        subject = f"n{line.node}" if line.node else "#"
-        sentence = f"{subject} {line.statement.text}"
+        sentence = line.statement.text
+        if line.kind != "worker":
+            sentence = f"n{line.node} {sentence}" if line.node else f"# {sentence}"
         try:
             moment = datetime.fromtimestamp(line.ts)
         except ValueError, OverflowError, OSError:

@@ -11,6 +11,7 @@ from dataclasses import dataclass, field, replace
 from glassraft.events import INVARIANTS, EventRecord, EventsMissed, Fold, ReplayedNode, records
 from glassraft.events.invariants import Violation
 from glassraft.narration import node_and_job_wording
+from glassraft.narration.attempt_statements import FirstReportFilter, WorkerChanged, describe_attempt_event
 from glassraft.narration.history_position import HISTORY_START_POSITION, HistoryPosition
 from glassraft.narration.node_records import InvariantViolated
 from glassraft.narration.repeated_event_summaries import (
@@ -74,6 +75,11 @@ class EventSentence:
     def text(self) -> str:
         return self.statement.text
 
+    @property
+    def is_comment(self) -> bool:
+        """Whether it is a comment from a scenario's script. Like a sentence about a worker, it has no node."""
+        return not self.node and not isinstance(self.statement, WorkerChanged)
+
 
 def insert_sentence(sentences: deque[EventSentence], sentence: EventSentence) -> None:
     """Insert a sentence in time order, and remove its previous version if there is one."""
@@ -94,6 +100,8 @@ class Narrator:
     def __init__(self, *, shortens_job_ids: bool = False) -> None:
         """With `shortens_job_ids`, the sentences use the short job names that the window's log cells show."""
         self._last_serial = 0
+        self._shortens_job_ids = shortens_job_ids
+        self._attempt_reports = FirstReportFilter()
         self._describer, self._commit_summariser, self._catch_up_summariser = (
             EventDescriber(),
             LogCommitSummariser(shortens_job_ids=shortens_job_ids),
@@ -126,6 +134,10 @@ class Narrator:
         elif isinstance(event, records.Send) and event.kind == "AppendEntries" and not is_student:
             return []
         time = EventTimeAndHistoryPosition(event.ts if ts is None else ts, position)
+        if isinstance(event, records.AttemptEvent | records.WorkerProcess):
+            return self._narrate_worker_event(event, node, time)
+        if isinstance(event, EventsMissed) and event.begins_new_run:
+            self._attempt_reports = FirstReportFilter()
         updates = [] if is_step_by_step else self._update_summaries(event, node, fold, time)
         description = (
             self._student_describer.describe(event, node, fold) if is_student else self._describer.describe(event, node)
@@ -149,6 +161,18 @@ class Narrator:
         elif isinstance(event, records.Send) and event.kind == "RequestVote" and not is_student:
             self._last_vote_request = id, event.term, sentence
         return [*self._summaries_to_sentences(updates), sentence]
+
+    def _narrate_worker_event(
+        self, event: records.AttemptEvent | records.WorkerProcess, node: ReplayedNode, time: EventTimeAndHistoryPosition
+    ) -> list[EventSentence]:
+        if isinstance(event, records.WorkerProcess):
+            change = WorkerChanged.from_record(event)
+            return [self.create_sentence(time.ts, 0, event.term, change, is_major_event=True, position=time.position)]
+        if not self._attempt_reports.is_first(event):
+            return []
+        statement = describe_attempt_event(event, node.cluster_id, shows_id=not self._shortens_job_ids)
+        explain = make_log_entry_commit_explainer(node.id, event.index)
+        return [self.create_sentence(time.ts, node.id, event.term, statement, position=time.position, explain=explain)]
 
     def _update_summaries(
         self, event: EventRecord, node: ReplayedNode, fold: Fold, time: EventTimeAndHistoryPosition

@@ -16,7 +16,9 @@ from glassraft.events.decoder import decode_buffered_event
 from glassraft.events.heartbeat_filter import BufferedEvent
 from glassraft.events.rotating_log_files import TextLogFile
 from glassraft.narration.allowance import SUMMARY_INTERVAL_S, Allowance
+from glassraft.narration.attempt_statements import describe_attempt_event
 from glassraft.narration.entry_narrator import EntryNarrator
+from glassraft.narration.job_statements import JobChanged
 from glassraft.narration.log_filter import kind_of_event
 from glassraft.narration.node_log_line import Line, format_line
 from glassraft.narration.node_log_statements import CustomCommandApplied
@@ -80,7 +82,7 @@ class NodeLog:
                 _, _, _, _, name, _, why, fields = event
                 if add := self._entry_handlers.get(name):
                     if lines := add(event):
-                        self._write(lines)
+                        self._write([_name_expired_lease(line, events) for line in lines])
                 elif name == "timer":
                     self._last_timer = event
                 elif name == "receive":
@@ -104,6 +106,11 @@ class NodeLog:
         if isinstance(event, records.CustomCommand):
             applied = CustomCommandApplied(event.index, event.op, event.arguments, event.outcome, event.rejected)
             self._add(Line(event.ts, node.role, event.term, "command", applied), event)
+            return
+        if isinstance(event, records.AttemptEvent):
+            if not isinstance(event, records.LeaseExpired):  # The line about the job's change has its facts.
+                statement = describe_attempt_event(event, node.cluster_id)
+                self._add(Line(event.ts, node.role, event.term, "job", statement), event)
             return
         if self._last_timer is not None:
             node.apply(decode_buffered_event(self._node.id, self._last_timer))
@@ -176,3 +183,14 @@ class NodeLog:
         if not self._has_warned:
             self._has_warned = True
             log_warning(f"{self._file.path}: {error!s}; the node keeps running, but this log may be incomplete")
+
+
+def _name_expired_lease(line: Line, events: Sequence[BufferedEvent]) -> Line:
+    """Add the worker and the token to a line about an expiry. The same iteration's `events` have them."""
+    statement = line.statement
+    if not isinstance(statement, JobChanged) or statement.change.before != "running":
+        return line
+    for _, _, _, _, name, _, _, fields in events:
+        if name == "lease_expired":
+            statement = statement.with_expiry(records.LeaseExpired.wrap(fields))
+    return line._replace(statement=statement)

@@ -5,11 +5,18 @@ latest. After an interval, a new sentence starts. The interval grows while the c
 """
 
 from collections import Counter, deque
+from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from typing import NamedTuple
 
 from glassraft.events import EventRecord, ReplayedNode, records
-from glassraft.events.job_changes import JobChange, JobChangeCounts, count_job_changes, decode_apply
+from glassraft.events.job_changes import (
+    LEASE_EXPIRY_CAUSES,
+    JobChange,
+    JobChangeCounts,
+    count_job_changes,
+    decode_apply,
+)
 from glassraft.narration.entry_statements import FollowerCatchesUp, LeaderCommitted
 from glassraft.narration.history_position import HistoryPosition
 from glassraft.narration.job_statements import JobChanged, JobsChanged
@@ -71,6 +78,8 @@ class LogCommitSummariser:
         self._first_committed = self._last_committed = self._first_applied = 0
         self._change_counts: JobChangeCounts = Counter()
         self._latest_changes: deque[JobChange] = deque(maxlen=MAX_LISTED_CHANGES)
+        self._expiry_count = 0
+        """The number of counted changes that are not listed, because their `lease_expired` events have sentences."""
 
     def close_current_summary(self) -> None:
         """Close the current summary of committed entries, so that the next event starts a new sentence."""
@@ -111,11 +120,13 @@ class LogCommitSummariser:
         if covering is not None:
             updates.append(self._describe_commit(covering))
         applied = decode_apply(event, last_changes=MAX_LISTED_CHANGES)
+        changes = _omit_expiries(event, applied.changes)
         # Entries that change no job are reported only as part of an existing sentence, like their commit.
-        if applied.changes or self._first_applied:
+        if changes or self._first_applied:
             self._first_applied = self._first_applied or applied.first
             self._change_counts += count_job_changes(event)
-            self._latest_changes += applied.changes
+            self._latest_changes += changes
+            self._expiry_count += len(applied.changes) - len(changes)
             statement = self._describe_changes(node, applied.last)
             summary_id = ("apply", 0, self._summary_number)
             updates.append(
@@ -125,9 +136,12 @@ class LogCommitSummariser:
 
     def _describe_changes(self, node: ReplayedNode, last: int) -> Statement:
         changes = list(self._latest_changes)
-        if self._change_counts.total() > len(changes) or len({change.job for change in changes}) > 1:
+        if (
+            self._change_counts.total() > len(changes) + self._expiry_count
+            or len({change.job for change in changes}) > 1
+        ):
             return JobsChanged(self._first_applied, last, self._change_counts.copy())
-        *earlier, latest = (change._replace(task=None, worker=None) for change in changes)  # This keeps it short.
+        *earlier, latest = (change._replace(task=None) for change in changes)  # This keeps it short.
         name = name_job(latest.job, node.cluster_id, last)
         return JobChanged(self._first_applied, last, latest, name, tuple(earlier), shows_id=not self._shortens_job_ids)
 
@@ -169,6 +183,7 @@ class LogCommitSummariser:
         self._first_committed = self._first_applied = 0
         self._change_counts.clear()
         self._latest_changes.clear()
+        self._expiry_count = 0
         return updates
 
     def _extend_committed_range(self, commit: _CommitEventAwaitingSummary) -> None:
@@ -181,6 +196,13 @@ class LogCommitSummariser:
         return SummarySentenceUpdate(
             summary_id, commit.time, commit.node, commit.term, statement, "commit_index_by_majority", statement.last
         )
+
+
+def _omit_expiries(event: records.Apply, changes: Sequence[JobChange]) -> Sequence[JobChange]:
+    """Omit the expiries of a small event, which have their own sentences unless an older release wrote it."""
+    if event.lease_clock_ms is None or len(event.jobs) > MAX_LISTED_CHANGES:
+        return changes
+    return [change for change in changes if change.cause not in LEASE_EXPIRY_CAUSES]
 
 
 @dataclass(slots=True)

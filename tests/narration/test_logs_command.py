@@ -234,7 +234,7 @@ def test_job_filter_tells_the_jobs_life_across_a_change_of_leader(tmp_path, logs
         "n1 is killed by the launcher",
         "n2 becomes leader of term 2",
         "n2 commits entry 3, stored on n3 and itself (2 of 3)",
-        "n2 applies entry 3: job 2 (a200) is claimed by worker w1",
+        "n2 applies entry 3: job 2 (a200) is claimed by worker w1 with token 3",
         "n2 appends entry 5 (submit) to its log, to be replicated with AppendEntries",
         "n2 commits entry 5, stored on n3 and itself (2 of 3)",
         "n2 applies entry 5: job 2 (a200) is dead (its lease expired)",

@@ -82,14 +82,18 @@ def _describes(change: JobChange, true: TrueChange) -> bool:
     )
 
 
+def check_job_name(job: str, name: str, submission: TrueChange) -> None:
+    position = parse_job_id(submission.job) % IDS_PER_LOG_ENTRY
+    if job != submission.job:  # A script has named the job.
+        assert name == submission.task
+    else:
+        assert name == f"{submission.log_index}.{position}".removesuffix(".0")
+
+
 @checks(JobChanged)
 def check_named_job(statement: JobChanged, truth: Truth) -> None:
     submission = truth.changes_of(statement.change.job)[0]
-    position = parse_job_id(submission.job) % IDS_PER_LOG_ENTRY
-    if statement.change.job != submission.job:  # A script has named the job.
-        assert statement.name == submission.task
-    else:
-        assert statement.name == f"{submission.log_index}.{position}".removesuffix(".0")
+    check_job_name(statement.change.job, statement.name, submission)
     remaining = (
         true for true in _applied_changes(statement.first, statement.last, truth) if true.job == submission.job
     )
@@ -98,6 +102,11 @@ def check_named_job(statement: JobChanged, truth: Truth) -> None:
         assert true is not None, truth.changes_of(submission.job)
         if change.cause is not None:
             assert change.failure_kind == _find_failure_kind(true, truth)
+    if statement.lease is not None:
+        assert true.cause in ("lease_expired", "never_started", "timed_out", "cancelled")
+        earlier = [each for each in truth.changes_of(submission.job) if each.log_index < true.log_index]
+        claim = next(each for each in reversed(earlier) if each.cause == "taken")
+        assert statement.lease == (claim.worker, claim.log_index)
 
 
 def _find_failure_kind(change: TrueChange, truth: Truth) -> str | None:

@@ -71,6 +71,11 @@ SCRIPTS_WITHOUT_FRAME_CHECKS = {
     "rejoin": "cluster 3 leader=n1; damage n2 raft lost_file; scrub n2; run 2",
     "refused repair": "cluster 1 leader=n1; damage n1 raft lost_file; scrub n1",
     "lost entries": "cluster 3 leader=n1; copy n2; propose n1 a; crash n2; restore n2; restart n2; heartbeat n1",
+    "two payments": (
+        "cluster 3 leader=n1; propose n1 a; take w1 n1; pay w1 n1; pause w1; wait 3; heartbeat n1; "
+        "take w2 n1; pay w2 n1 idempotent=on; resume w1; complete w1 n1; crash w2"
+    ),
+    "late renewal": "cluster 3 leader=n1; propose n1 a; take w1 n1; wait 3; heartbeat n1; extend w1 n1",
     "wiped disk": "cluster 3 leader=n1; empty n2",
     "two votes": "cluster 3 broken=votes-twice; hold * -> *; timeout n1 n3; release n1 -> n2; release n3 -> n2",
 }

@@ -441,7 +441,7 @@ class Playback:
 
     def _count_script_comment_words(self, before: HistoryPosition) -> int:
         new = (each for each in self.present.sentences if before < each.history_position <= self._position)
-        return sum(len(each.text.split()) for each in new if not each.node)
+        return sum(len(each.text.split()) for each in new if each.is_comment)
 
     def _show_history_position(self, position: HistoryPosition) -> None:
         """Display the cluster at a history position. To go back or far ahead, replay from a checkpoint."""

@@ -3,6 +3,7 @@
 import pytest
 
 from glassraft.errors import NoQuorum
+from glassraft.events.network_fault_types import MAX_HOLD_S
 from glassraft.worker.core import actions, events
 from tests.support.stepped_worker import FAILURE, OK, ONE_ATTEMPT, PLAIN, STALE, SUCCESS, SteppedWorker
 
@@ -171,3 +172,13 @@ def test_busy_worker_learns_from_renewals_whether_it_is_quiet():
         worker.wait(11)
         worker.step(events.Renewed([OK], reported))
         assert worker.core.claims.is_quiet is reported
+
+
+def test_job_is_kept_while_its_renewal_waits_for_the_longest_hold():
+    worker = SteppedWorker()
+    worker.start({"lease_ms": 10_000})
+    worker.wait(MAX_HOLD_S)
+    assert (len(worker.pop(actions.SendRenewals)), worker.pop_signals()) == (1, [])
+    worker.step(events.Renewed([OK]))
+    worker.wait(0.3)
+    assert (len(worker.renew()), worker.pop_signals()) == (1, [])
