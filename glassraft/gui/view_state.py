@@ -114,6 +114,8 @@ class ViewState:
     """Number of rows by which the playground's branch list is scrolled down from the current branch; negative is up."""
     rules_scroll: int = 0
     jobs_scroll: int = 0
+    worker_page: int = 0
+    """How often the user has turned to the next workers, if not all of them fit. It wraps around."""
     messages_span_s: float | None = None
     """Seconds on the Messages tab's time axis, or None until a default has been derived from the message rate."""
     highlighted_event: tuple[int, int] | None = None

@@ -330,7 +330,7 @@ def test_json_output_has_one_object_per_sentence(tmp_path, capsys):
 
 
 def test_window_opens_a_file_with_the_commands_sentences(tmp_path, logs, monkeypatch):
-    monkeypatch.setattr(actions, "_open_in_default_app", lambda path: Path(path).read_text(encoding="utf-8"))
+    monkeypatch.setattr(actions, "open_in_default_app", lambda path: Path(path).read_text(encoding="utf-8"))
     opened = actions._open_readable_log(save(elected_script(), tmp_path) / "node-2.jsonl", 2)
     assert sentences(opened) == logs(tmp_path, "--node", "2")
 

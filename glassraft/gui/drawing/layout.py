@@ -48,6 +48,8 @@ MAX_SIMPLE_TIME_HEIGHT = 150.0
 CROWN_HEIGHT = 16.0
 RING_MARGINS = 84.0
 """The height of the cluster panel's title and legend."""
+LEGEND_MARGIN = 44.0
+"""The height that the legend takes from the bottom of the cluster panel."""
 MAX_LOG_COLUMNS = 36
 MIN_LOG_CELL_WIDTH, MAX_LOG_CELL_HEIGHT = 20.0, 56.0
 LOG_CELL_WIDTH_BY_TEXT_LINES = {1: 94.0, 2: 70.0, 3: 64.0}
@@ -462,7 +464,7 @@ def is_ring_crowded(width: float, nodes: int) -> bool:
 def layout_node_ring(width: float, height: float, ids: tuple[int, ...]) -> NodeRingLayout:
     """Position the given nodes in a circle that fits a panel of the given size."""
     count = max(len(ids), 1)
-    top, bottom = 40.0, height - 44.0  # Leave space for the title and the legend.
+    top, bottom = 40.0, height - LEGEND_MARGIN  # Leave space for the title and the legend.
     directions = [(-math.cos(2 * math.pi * i / count), math.sin(2 * math.pi * i / count)) for i in range(count)]
     highest, lowest = (min(direction[0] for direction in directions), max(direction[0] for direction in directions))
     available = bottom - top

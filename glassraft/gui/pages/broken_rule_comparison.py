@@ -5,13 +5,7 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from typing import Final
 
-from glassraft.gui.drawing.layout import (
-    MIN_TWO_COLUMN_PAGE_SIZE,
-    Box,
-    layout_node_ring,
-    min_cluster_height,
-    min_logs_height,
-)
+from glassraft.gui.drawing.layout import MIN_TWO_COLUMN_PAGE_SIZE, Box, min_cluster_height, min_logs_height
 from glassraft.gui.drawing.shapes import Circle, DisplayList, Rect, Shape, Text, ZOrder, move_display_list
 from glassraft.gui.model.cluster_model import ClusterModel
 from glassraft.gui.narration.lesson_text import LessonText
@@ -25,6 +19,7 @@ from glassraft.gui.pages.shared_page_drawing import (
 )
 from glassraft.gui.playback.playground_state import PlaygroundDisplayState
 from glassraft.gui.scene import RenderContext, draw_panel
+from glassraft.gui.scene.cluster_diagram.panel_layout import find_node_ring
 from glassraft.gui.scene.lessons.lesson import PADDING, draw_lesson_text
 from glassraft.gui.scene.render_context import WindowCapabilities
 from glassraft.gui.view_state import ClickTarget, ViewState
@@ -208,7 +203,7 @@ class BrokenRuleComparisonPage:
                 caption = side_context.comparison_title
                 shapes.append(Text(f"caption {i}", x, logs_y - 13, caption, context.theme.ink, "panel"))
             if not i:
-                shapes += self._circle_violating_nodes(context, side, x, width, layout_height)
+                shapes += self._circle_violating_nodes(side_context, x)
         if self._visible_violations:
             for i, output in enumerate(self._comparison.last_differing_output_lines):
                 x, y = origins[i][0] + width - 16, origins[i][2] + 20
@@ -238,10 +233,8 @@ class BrokenRuleComparisonPage:
         )
         return self._comparison.property_violations or ended
 
-    def _circle_violating_nodes(
-        self, context: PageRenderContext, side: PlaygroundDisplayState, x: float, width: float, height: float
-    ) -> Iterator[Shape]:
-        layout = layout_node_ring(width, height, side.model.node_ids)
+    def _circle_violating_nodes(self, context: RenderContext, x: float) -> Iterator[Shape]:
+        layout = find_node_ring(context)
         named = {int(id) for text in self._visible_violations[:1] for id in NODE_NAME_PATTERN.findall(text)}
         for id in sorted(named & layout.centres.keys()):
             centre = layout.centres[id]

@@ -3,7 +3,7 @@
 Nothing here uses tkinter, so panels can be tested and exported without a display. Start with render_context.py, the
 input of every panel, and header.py, which draws the top bar. The other panels are grouped by subject:
 
-    cluster_diagram/   the nodes, their links, their messages and their clients
+    cluster_diagram/   the nodes, their links, their messages, their clients and the workers
     log_grid/          the nodes' logs
     side_tabs/         the tabs of the detailed view
     simple/            the summary, the hint and the queue of the simple view

@@ -22,6 +22,10 @@ from glassraft.gui.view_state import ClickTarget
 HEADER_CENTRE_Y = 29.0
 BUTTON_PADDING = 12.0
 MORE_BUTTON_LABEL = "More ▾"
+SUBMIT_BUTTON_LABEL = "Submit a job"
+SAMPLE_JOBS_TARGET = ("sample jobs",)
+SAMPLE_JOBS_BUTTON_WIDTH = 25.0
+"""The width of the arrow that is attached to the submit button, and opens the menu of sample jobs."""
 GAP_AFTER_INVARIANTS_BADGE = 16.0
 
 NO_QUORUM_LABEL = "no quorum:"
@@ -60,6 +64,11 @@ def draw(context: RenderContext) -> DisplayList:
         x += badge_width
     for target, text in _fit_buttons(context, buttons, right - x):
         left = right - _button_width(context, text)
+        if _has_sample_menu(context, text):
+            arrow = Box(right - SAMPLE_JOBS_BUTTON_WIDTH + 1, HEADER_CENTRE_Y - 15, right, HEADER_CENTRE_Y + 15)
+            shapes += _draw_sample_jobs_button(context, arrow)
+            areas.append(ClickableArea(SAMPLE_JOBS_TARGET, arrow))
+            right -= SAMPLE_JOBS_BUTTON_WIDTH
         key, box = (
             str(target[-1] if target[0] == "key" else target[0]),
             Box(left, HEADER_CENTRE_Y - 15, right, HEADER_CENTRE_Y + 15),
@@ -115,7 +124,7 @@ def _available_buttons(context: RenderContext) -> Sequence[tuple[str, str]]:
     can_pause = features.is_live and not is_playground and not has_details and runner is None
     offered = (
         (".", "Next copy", context.view.shows_held_entry),
-        ("s", "Submit a job", features.can_submit and can_act),
+        ("s", SUBMIT_BUTTON_LABEL, features.can_submit and can_act),
         (" ", "Pause" if playback_controls.is_playing(context) else "Resume", can_pause),
         ("m", "Lessons", features.has_lessons),
         ("z", "Hide details" if has_details else "Show details", not context.runs_student_code),
@@ -128,7 +137,21 @@ def _available_buttons(context: RenderContext) -> Sequence[tuple[str, str]]:
 
 
 def _button_width(context: RenderContext, text: str) -> float:
-    return context.measure(text, "strong") + 2 * BUTTON_PADDING
+    arrow_width = SAMPLE_JOBS_BUTTON_WIDTH if _has_sample_menu(context, text) else 0.0
+    return context.measure(text, "strong") + 2 * BUTTON_PADDING + arrow_width
+
+
+def _has_sample_menu(context: RenderContext, text: str) -> bool:
+    return text == SUBMIT_BUTTON_LABEL and context.features.can_submit_samples and context.lesson_runner is None
+
+
+def _draw_sample_jobs_button(context: RenderContext, box: Box) -> Iterator[Shape]:
+    theme = context.theme
+    fill = theme.button_hover if context.view.hovered == SAMPLE_JOBS_TARGET else theme.button
+    corners = glyphs.scale_polygon(glyphs.TRIANGLE_VERTICES, -5)
+    centre = (box.x0 + box.x1) / 2, HEADER_CENTRE_Y
+    yield Rect("sample jobs", *box, fill=fill, radius=5, background=theme.window)
+    yield Polygon("sample jobs arrow", *centre, corners, theme.button_text, background=fill, layer=ZOrder.TOP)
 
 
 def _min_controls_width(context: RenderContext, buttons: Sequence[tuple[str, str]], badge_width: float) -> float:

@@ -44,6 +44,10 @@ class WindowCapabilities:
     can_show_all_events: bool = False
     has_started_nodes: bool = False
     """Whether the nodes were started after the window had opened. One that has no events yet is then starting."""
+    can_control_workers: bool = False
+    can_add_worker: bool = False
+    can_submit_samples: bool = False
+    """Whether the window has the menu of sample jobs."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -148,6 +152,12 @@ class RenderContext:
     def does_click_kill_node(self) -> bool:
         """Whether a click on a node kills or restarts it at once."""
         return self.invites_actions and self.features.can_control_nodes
+
+    @property
+    def does_click_kill_worker(self) -> bool:
+        """Whether a click on a worker kills or restarts it at once. In a lesson, it opens the worker's menu."""
+        is_current = self.shows_latest_state or self.view.shows_held_entry
+        return is_current and self.features.can_control_workers and self.lesson_runner is None
 
     @property
     def lesson_picture(self) -> "LessonPicture | None":

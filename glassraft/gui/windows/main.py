@@ -12,6 +12,7 @@ from glassraft.errors import GlassraftError
 from glassraft.events import INVARIANTS
 from glassraft.explain import ClusterState, why_not_leader
 from glassraft.gui.controllers import menus
+from glassraft.gui.controllers.base import SampleJob
 from glassraft.gui.controllers.key_bindings import (
     ALL_EVENTS_KEY,
     BINDINGS_BY_KEY_NAME,
@@ -20,7 +21,8 @@ from glassraft.gui.controllers.key_bindings import (
     index_bindings_by_key_name,
 )
 from glassraft.gui.controllers.node_and_network_actions import KILL_NODE_ACTION, RESTART_NODE_ACTION, RESUME_NODE_ACTION
-from glassraft.gui.drawing.layout import MIN_SIMPLE_WINDOW_SIZE, MIN_WINDOW_SIZE, Box, layout_node_ring, simplify_layout
+from glassraft.gui.controllers.worker_actions import WorkerActions, choose_click_action
+from glassraft.gui.drawing.layout import MIN_SIMPLE_WINDOW_SIZE, MIN_WINDOW_SIZE, Box, simplify_layout
 from glassraft.gui.drawing.shapes import DisplayList, TextWidthFunction
 from glassraft.gui.model.cluster_model import ClusterModel
 from glassraft.gui.model.event_history import position_after_time
@@ -29,8 +31,9 @@ from glassraft.gui.narration.explanation_popup_text import ButtonLabelAndCallbac
 from glassraft.gui.narration.message_text import make_message_card
 from glassraft.gui.narration.raft_rule_source_lookup import find_function_source
 from glassraft.gui.playback.playback import PLAYBACK_SPEEDS
-from glassraft.gui.scene import draw_panel
-from glassraft.gui.scene.cluster_diagram import network_links
+from glassraft.gui.scene import draw_panel, header
+from glassraft.gui.scene.cluster_diagram import network_links, worker_tiles
+from glassraft.gui.scene.cluster_diagram.panel_layout import find_node_ring
 from glassraft.gui.scene.history import timeline
 from glassraft.gui.scene.log_grid import log_panel
 from glassraft.gui.scene.overlays import popups
@@ -196,8 +199,7 @@ class MainWindow(ClusterWindowBase):
         if press is None:
             return
         start, end = (press.x, press.y), (event.x, event.y)
-        box = self.panels.boxes["cluster"]
-        ring = layout_node_ring(box.width, box.height, self.playback.model.node_ids)
+        ring = find_node_ring(self._make_render_context(self.panels.boxes["cluster"]))
         is_within_node = any(
             max(math.dist(centre, start), math.dist(centre, end)) <= ring.timer_arc_radius
             for centre in ring.centres.values()
@@ -217,6 +219,16 @@ class MainWindow(ClusterWindowBase):
                 self.view.selected = id
                 self.panels.request_redraw()
                 self.panels.open_menu(menus.with_window_shortcuts(self._node_menu_items(id), self.key_bindings), event)
+            case ("worker", str(worker)):
+                self._on_worker_click(worker, event)
+            case worker_tiles.ADD_WORKER_TARGET:
+                if self._check_not_viewing_past():
+                    self.worker_actions.add_worker()
+            case worker_tiles.MORE_WORKERS_TARGET:
+                self.view.worker_page += 1
+            case header.SAMPLE_JOBS_TARGET:
+                items = menus.sample_job_menu_items(self.submit_sample_job, self.press_key)
+                self.panels.open_menu(menus.with_window_shortcuts(items, self.key_bindings), event)
             case ("flight", str(message)):
                 self._open_message_card(message, target)
             case ("link", int(one), int(other)) if event.button == "right":
@@ -291,6 +303,20 @@ class MainWindow(ClusterWindowBase):
         """Kill a node that is drawn as running, and otherwise bring it back."""
         actions = {"running": KILL_NODE_ACTION, "paused": RESUME_NODE_ACTION}
         self.runner.run_on_node(actions.get(self.playback.model.node_availability(id), RESTART_NODE_ACTION), id)
+
+    @property
+    def worker_actions(self) -> WorkerActions:
+        return WorkerActions(self.runner, self._controls)
+
+    def _on_worker_click(self, name: str, event: PointerPressed) -> None:
+        """Kill a worker or bring it back, or else open its menu, which gives the reason for what is not possible."""
+        worker = self.playback.model.workers.find_worker(name)
+        if worker is None or not self._check_not_viewing_past():
+            return
+        if event.button != "left" or not self._make_render_context(self.panels.boxes["cluster"]).does_click_kill_worker:
+            self.panels.open_menu(menus.worker_menu_items(worker, self.worker_actions), event)
+        elif not event.is_double:  # The second click would undo the first.
+            self.worker_actions.run(choose_click_action(worker), worker)
 
     # Explanations
 
@@ -451,6 +477,10 @@ class MainWindow(ClusterWindowBase):
             self._hold.submit_job(self.runner)
         elif self._check_not_viewing_past():
             self.runner.submit_sample_jobs()
+
+    def submit_sample_job(self, kind: SampleJob) -> None:
+        if self._check_not_viewing_past():
+            self.worker_actions.submit_sample_job(kind)
 
     def _on_timeline_drag(self, event: PointerEvent) -> None:
         """Seek, in the next frame, to the time under the pointer on the timeline."""

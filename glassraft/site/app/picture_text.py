@@ -6,6 +6,7 @@ from itertools import groupby
 from glassraft.gui.drawing.shapes import Text
 from glassraft.gui.narration.configurations import find_voters_to_show
 from glassraft.gui.narration.summary import describe_cluster
+from glassraft.gui.narration.worker_text import describe_workers
 from glassraft.gui.pages.broken_rule_comparison import BrokenRuleComparisonPage
 from glassraft.gui.scene.overlays.events_card import EventsCard
 from glassraft.gui.scene.side_tabs.tabs import TAB_BAR_BOTTOM_Y
@@ -17,7 +18,7 @@ from glassraft.site.app.bridge import Message
 
 
 def describe_picture(window: object) -> Sequence[str]:
-    """Return a line for each node that the window shows and, in a lesson, for each request and job."""
+    """Return a line for each node and worker that the window shows and, in a lesson, for each request and job."""
     if isinstance(window, LessonWindowBase) and window.shows_queues:
         return window.describe_queues()
     if isinstance(window, LessonWindowBase):
@@ -34,7 +35,8 @@ def describe_picture(window: object) -> Sequence[str]:
 def _describe_nodes(window: MainWindow) -> Sequence[str]:
     model = window.playback.model
     views = find_voters_to_show(model, is_lesson=isinstance(window, LessonWindowBase))
-    return [*describe_cluster(model), *(f"n{view.node} counts the {view.text}." for view in views)]
+    voters = [f"n{view.node} counts the {view.text}." for view in views]
+    return [*describe_cluster(model), *voters, *describe_workers(model)]
 
 
 def find_picture_language(window: object) -> str:

@@ -1,4 +1,4 @@
-"""The cluster panel: the nodes on a ring, their election timers and the messages in flight.
+"""The cluster panel: the nodes on a ring, their election timers, the messages in flight, and the workers.
 
 A node's colour shows its term, and its shade and shape show its role. A leader is solid, with a crown and a dot per
 copy of a pending request. A candidate is half-tone, with a thick dashed ring and a dot per vote. A follower is pale,
@@ -6,18 +6,11 @@ with its election timer as an arc. Paused nodes are hatched. Nodes that are down
 A node with damaged files has an exclamation mark until it is repaired.
 """
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from itertools import combinations
 
 from glassraft.events import ReplayedNode
-from glassraft.gui.drawing.layout import (
-    NARROW_PANEL_WIDTH,
-    Annulus,
-    Box,
-    ClickableSegment,
-    NodeRingLayout,
-    layout_node_ring,
-)
+from glassraft.gui.drawing.layout import NARROW_PANEL_WIDTH, Annulus, Box, ClickableSegment, NodeRingLayout
 from glassraft.gui.drawing.shapes import Arc, Circle, ClickableArea, DisplayList, Point, Rect, Shape, Text, ZOrder
 from glassraft.gui.drawing.theme import Theme, blend_colours
 from glassraft.gui.model.replication_progress import (
@@ -39,7 +32,10 @@ from glassraft.gui.scene.cluster_diagram import (
     partition_sides,
     request_cards,
     undelivered_messages,
+    worker_calls,
+    worker_tiles,
 )
+from glassraft.gui.scene.cluster_diagram.panel_layout import find_node_ring, find_worker_strip
 from glassraft.gui.scene.history.playback_controls import DISPLAY_LAG_WARNING_S
 from glassraft.gui.scene.lessons.lesson_focus import find_lesson_focus
 from glassraft.gui.scene.render_context import RenderContext
@@ -62,8 +58,8 @@ TIMER_ARC_RESOLUTION = 1 / 120
 
 
 def draw(context: RenderContext) -> DisplayList:
-    layout = layout_node_ring(context.width, context.height, context.model.node_ids)
-    shapes: list[Shape] = list(_draw_title_and_footer(context))
+    layout, strip = find_node_ring(context), find_worker_strip(context)
+    shapes: list[Shape] = list(_draw_title_and_footer(context, has_footer=strip is None or strip.style.has_legend))
     are_held = context.is_message_delivery_manual or context.is_simulation_running
     message_list = (undelivered_messages if are_held else moving_messages).draw(context, layout)
     sides = partition_sides.find_sides(context.model)
@@ -94,6 +90,11 @@ def draw(context: RenderContext) -> DisplayList:
     shapes += node_badges.draw(context, layout)
     shapes += request_cards.draw(context, layout)
     shapes += message_list.shapes
+    if strip is not None and context.peer_knowledge is None:  # A node's own view has no workers.
+        placed = worker_tiles.place_workers(context, strip)
+        tiles = worker_tiles.draw(context, strip, placed)
+        shapes += (*tiles.shapes, *worker_calls.draw(context, layout, placed.tiles))
+        areas += tiles.clickable_areas
     shapes += network_links.draw_selection_lasso(context, layout)
     fault_shapes, heal_areas = network_links.draw_fault_summary(context)
     shapes += fault_shapes
@@ -101,14 +102,23 @@ def draw(context: RenderContext) -> DisplayList:
     return DisplayList(tuple(shapes), tuple(areas))
 
 
-def _draw_title_and_footer(context: RenderContext) -> Iterator[Shape]:
-    """Draw the top and bottom rows. A notice that does not fit next to the badge moves to the bottom."""
+def _draw_title_and_footer(context: RenderContext, *, has_footer: bool) -> Iterable[Shape]:
+    """Draw the top and bottom rows. A banner replaces the legend, or the title if there is no legend."""
+    title, displaced_notice = _draw_title(context)
+    texts = _list_banner_texts(context, displaced_notice)
+    if not has_footer:
+        return cluster_banner.draw(context, texts, is_at_top=True) if texts else title
+    return (*title, *(cluster_banner.draw(context, texts) if texts else _draw_legend(context)))
+
+
+def _draw_title(context: RenderContext) -> tuple[Sequence[Shape], str]:
+    """Draw the top row. Return it, and the notice if that does not fit next to the badge."""
     theme = context.theme
     title = "Cluster" if context.playground_step is None else "Simulated cluster"
     if context.view.perspective_node is not None:
         title += f", as n{context.view.perspective_node} sees it"
     title = context.comparison_title or title
-    yield Text("title", 15, 20, title, theme.ink, "panel")
+    shapes: list[Shape] = [Text("title", 15, 20, title, theme.ink, "panel")]
     left = 15 + context.measure(title, "panel") + 14
     notice, note = context.view.notice, _message_animation_notice(context)
     available = context.width - 17 - left
@@ -120,22 +130,23 @@ def _draw_title_and_footer(context: RenderContext) -> Iterator[Shape]:
     badge = _slow_motion_text(context)
     badge_width = context.measure(badge, "strong") + 20
     if badge:
-        yield Rect("slow motion", left, 8, left + badge_width, 32, fill=theme.highlight, radius=5)
-        yield Text("slow motion text", left + badge_width / 2, 20, badge, theme.ink, "strong", "center")
+        shapes.append(Rect("slow motion", left, 8, left + badge_width, 32, fill=theme.highlight, radius=5))
+        shapes.append(Text("slow motion text", left + badge_width / 2, 20, badge, theme.ink, "strong", "center"))
         hint = notice if badge_width + 10 + context.measure(notice, "label") <= available else ""
     elif context.measure(hint, "label") + note_width <= available:
-        yield Text("sampled", left, 20, note, theme.muted, "label")
-    yield Text("hint", context.width - 17, 20, context.word_hint(hint), colour, "label", "e", max_width=available)
-    yield from _draw_footer(context, displaced_notice="" if hint else notice)
+        shapes.append(Text("sampled", left, 20, note, theme.muted, "label"))
+    text = context.word_hint(hint)
+    shapes.append(Text("hint", context.width - 17, 20, text, colour, "label", "e", max_width=available))
+    return shapes, "" if hint else notice
 
 
-def _draw_footer(context: RenderContext, displaced_notice: str) -> Iterator[Shape]:
+def _list_banner_texts(context: RenderContext, displaced_notice: str) -> Sequence[str]:
     skipped = context.view.skipped_events
     texts = [] if skipped is None else [omit_outdated_entry(skipped, context.model).text]
     if context.view.moved_on is not None:
         texts.append(context.view.moved_on.text)
     texts += filter(None, (displaced_notice, context.view.warning))
-    return cluster_banner.draw(context, texts) if texts else _draw_legend(context)
+    return texts
 
 
 def _slow_motion_text(context: RenderContext) -> str:
@@ -155,8 +166,8 @@ def _slow_motion_text(context: RenderContext) -> str:
 
 
 def _hovered_element_has_hint(context: RenderContext) -> bool:
-    """Return whether the pointer is over a message, a timer or a network link, each of which has its own hint."""
-    return context.view.hovered is not None and context.view.hovered[0] in ("message", "timer", "link")
+    """Return whether the pointer is over a message, a timer, a network link or a worker, which have their own hints."""
+    return context.view.hovered is not None and context.view.hovered[0] in ("message", "timer", "link", "worker")
 
 
 def _usage_hint_text(context: RenderContext) -> str:
@@ -168,8 +179,8 @@ def _usage_hint_text(context: RenderContext) -> str:
     match context.view.hovered:
         case ("message" | "timer" as kind, int(index)) if context.playground_step is not None:
             return undelivered_messages.hover_text_for_timer_or_message(context, kind, index)
-    if link_hint := network_links.hover_hint(context):
-        return link_hint
+    if hint := network_links.hover_hint(context) or worker_tiles.hover_hint(context):
+        return hint
     if not context.shows("details"):
         return "right-click a node for more" if context.invites_actions and context.features.has_menus else ""
     if context.playground_step is not None and not context.is_simulation_running:

@@ -5,10 +5,11 @@ from collections.abc import Iterator, Sequence
 from itertools import combinations
 
 from glassraft.events.network_fault_types import NO_LINK_FAULT, LinkFault
-from glassraft.gui.drawing.layout import Box, NodeRingLayout, layout_node_ring, polygon_contains
+from glassraft.gui.drawing.layout import Box, NodeRingLayout, polygon_contains
 from glassraft.gui.drawing.shapes import Circle, ClickableArea, Line, Polygon, Rect, Shape, Text, ZOrder
 from glassraft.gui.drawing.theme import blend_colours
 from glassraft.gui.scene import glyphs
+from glassraft.gui.scene.cluster_diagram.panel_layout import find_node_ring
 from glassraft.gui.scene.cluster_diagram.partition_sides import find_sides
 from glassraft.gui.scene.render_context import RenderContext
 from glassraft.narration import node_and_job_wording
@@ -169,7 +170,7 @@ def draw_selection_lasso(context: RenderContext, layout: NodeRingLayout) -> Iter
 
 def nodes_in_selection_lasso(context: RenderContext) -> Sequence[int]:
     """Return the IDs of the nodes inside the loop that the user is dragging to partition the network."""
-    centres = layout_node_ring(context.width, context.height, context.model.node_ids).centres
+    centres = find_node_ring(context).centres
     return [id for id, point in centres.items() if polygon_contains(context.view.lasso, *point)]
 
 
