@@ -64,7 +64,7 @@ def test_cells_and_sentences_use_the_same_job_name():
     model = load(run_one_job())
     assert read_cells(model) == ["no-op", "submit job 2", "claim job 2", "done job 2"]
     texts = [sentence.text for sentence in model.sentences]
-    assert "applies entries 1 to 4: job 2 is submitted, is claimed by worker w1 with token 3 and has succeeded" in texts
+    assert "applies entries 1 to 4: job 2 is submitted, is claimed by worker w with token 3 and has succeeded" in texts
 
 
 def test_task_is_shown_if_it_fits_and_hover_text_has_the_full_id():
