@@ -1,5 +1,7 @@
 """The launcher's log, launcher.jsonl, which records what nodes cannot: their kills, pauses and unexpected exits.
 
+It also has the starts, kills, pauses and exits of the launcher's workers, each in the stream of one node.
+
 It is a separate file, because a paused node still owns its event file and its sequence numbers.
 """
 
@@ -26,8 +28,18 @@ _get_times: Final = itemgetter("mono", "ts")
 
 def record_launcher_event(directory: Path, node: int, pid: int, kind: str, ts: float, text: str) -> None:
     """Append a `fault` event about a node's process. Disk errors are ignored, because the log is only diagnostic."""
-    event = {"ts": ts, "mono": time.monotonic(), "clock": 0, "node": node, "seq": 0, "event": "fault"}
-    line = json.dumps(event | {"process": pid, "kind": kind, "text": text}, separators=(",", ":"))
+    _append_event(directory, node, ts, {"event": "fault", "process": pid, "kind": kind, "text": text})
+
+
+def record_worker_event(directory: Path, node: int, pid: int, worker: str, kind: str, text: str) -> None:
+    """Append a `worker` event, which readers insert among the events of the node's process `pid`."""
+    fields = {"event": "worker", "process": pid, "worker": worker, "kind": kind, "text": text}
+    _append_event(directory, node, time.time(), fields)
+
+
+def _append_event(directory: Path, node: int, ts: float, fields: Event) -> None:
+    event = {"ts": ts, "mono": time.monotonic(), "clock": 0, "node": node, "seq": 0}
+    line = json.dumps(event | fields, separators=(",", ":"))
     path = directory / LAUNCHER_FILE_NAME
     with contextlib.suppress(OSError):
         with contextlib.suppress(FileExistsError), open(path, "xb", opener=private_opener) as new:

@@ -57,6 +57,8 @@ def is_event_file(name: str) -> bool:
 class RotatingFile:
     """A log file that is opened by the first `append`, and of which `keep` rotated copies are retained."""
 
+    extra_open_flags = 0
+
     def __init__(self, path: Path, keep: int, bytes_between_checks: int = BYTES_BETWEEN_FILE_MOVED_CHECKS) -> None:
         self.path = path
         self.size = 0
@@ -138,7 +140,7 @@ class RotatingFile:
     def _open(self) -> None:
         self.path.parent.mkdir(DIRECTORY_MODE, parents=True, exist_ok=True)
         is_new = not self.path.exists()
-        flags = os.O_RDWR | os.O_CREAT | os.O_APPEND | getattr(os, "O_BINARY", 0)
+        flags = os.O_RDWR | os.O_CREAT | os.O_APPEND | getattr(os, "O_BINARY", 0) | self.extra_open_flags
         self._descriptor = private_opener(self.path, flags)
         if is_new and self._rotated_status is not None:
             copy_permissions(self._rotated_status, self._descriptor)

@@ -191,6 +191,8 @@ class JobClaimRequest:
     """A function that returns the tasks that the worker can run, or None if it accepts any task."""
     report: CommandRequest | None = None
     """A command that completes the worker's previous jobs. It is proposed first so that both commit together."""
+    is_worker_busy: bool = False
+    """Whether the worker has reported that it is running other jobs."""
 
     def expire(self) -> None:
         """Stop waiting for jobs in the Raft loop's next iteration. Any thread may call this."""

@@ -20,15 +20,13 @@ STATUS_POLL_INTERVAL_S = 0.05
 
 
 class ClusterStart:
-    """Starts the nodes and, once a majority of the voters serves, the worker and the reports about the leader.
+    """Starts the nodes and, once a majority of the voters serves, the workers and the reports about the leader.
 
     No node starts before `begin` is called. Call `close` before the processes are stopped.
     """
 
-    def __init__(
-        self, supervisor: Supervisor, reporter: ClusterStatusPrinter, voters: Sequence[int], *, has_worker: bool
-    ) -> None:
-        self._supervisor, self._reporter, self._voters, self._has_worker = supervisor, reporter, voters, has_worker
+    def __init__(self, supervisor: Supervisor, reporter: ClusterStatusPrinter, voters: Sequence[int]) -> None:
+        self._supervisor, self._reporter, self._voters = supervisor, reporter, voters
         self._may_begin, self._is_cancelled = threading.Event(), threading.Event()
         self._leader_watch: LeaderWatch | None = None
         self._thread = ThreadPoolExecutor(max_workers=1, thread_name_prefix="start")
@@ -85,8 +83,7 @@ class ClusterStart:
         self._leader_watch = LeaderWatch(
             supervisor.config, reporter.report_leader_change, reporter.report_health_warning
         )
-        if self._has_worker:
-            supervisor.worker.start()
+        supervisor.workers.start_all()
         return True
 
     def _wait_for_nodes(self, *, is_new: bool) -> None:

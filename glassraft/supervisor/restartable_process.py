@@ -16,6 +16,9 @@ from glassraft.supervisor.child_process import CAN_PAUSE_PROCESSES, ChildProcess
 
 ProcessStatus = Literal["starting", "running", "paused", "killed", "exited"]
 RequestedExitKind = Literal["killed", "stopped"]
+ProcessAction = Literal["start", "kill", "pause", "resume", "restart", "stop"]
+
+EVERY_LINE_PATTERN = re.compile("")
 
 STOP_GRACE_S = 5.0
 """Seconds that a process is given to stop cleanly before it is killed."""
@@ -68,8 +71,11 @@ class ManagedProcess:
         name: The name used in messages.
         spawner: The thread that starts the process.
         ready: Pattern of the output line that marks the process as ready. If None, it is ready once spawned.
+        shows_ready_line: Whether that line is passed to `on_line` too.
+        includes_descendants: Whether a kill or a pause also reaches the descendants in other process groups.
+        on_status: Called with each new status, in order. It must not call the methods that change the status.
         on_exit: Called with a `ProcessExit` after each exit.
-        on_line: Called with the process's name and each line of stdout except the ready line.
+        on_line: Called with the process's name and each other line of stdout.
         shown_errors: Pattern of the lines of stderr that are passed to `on_line` too.
         record: Called with the process ID, "pause", "resume" or "kill", the Unix time, and a reason. The reason is
             empty unless the "kill" is a failure that was not requested.
@@ -81,6 +87,9 @@ class ManagedProcess:
         spawner: ProcessSpawner,
         *,
         ready: re.Pattern[str] | None = None,
+        shows_ready_line: bool = False,
+        includes_descendants: bool = False,
+        on_status: Callable[[ProcessStatus], None] = lambda status: None,
         on_exit: Callable[[ProcessExit], None] = lambda end: None,
         on_line: Callable[[str, str], None] = lambda name, line: None,
         shown_errors: re.Pattern[str] | None = None,
@@ -89,6 +98,9 @@ class ManagedProcess:
         self.name = name
         self._spawner = spawner
         self._ready_pattern = ready
+        self._shows_ready_line = shows_ready_line
+        self._includes_descendants = includes_descendants
+        self._on_status = on_status
         self._on_exit = on_exit
         self._on_line = on_line
         self._shown_errors = shown_errors
@@ -123,6 +135,20 @@ class ManagedProcess:
         child = self._child
         return child.stderr_tail() if child is not None else ()
 
+    def find_obstacle(self, action: ProcessAction) -> str:
+        """Return the reason why the process cannot be started, killed, paused and so on at the moment, or ""."""
+        if action in ("pause", "resume") and not CAN_PAUSE_PROCESSES:
+            return PAUSE_UNSUPPORTED_MESSAGE
+        if action == "resume" and self.status != "paused":
+            return f"{self.name} is not paused"
+        if action == "pause" and self.status == "paused":
+            return f"{self.name} is already paused"
+        if action == "start" and self.alive:
+            return f"{self.name} is already running"
+        if action not in ("start", "restart") and not self.alive:
+            return f"{self.name} is not running"
+        return ""
+
     def start(self, command: Sequence[str]) -> None:
         """Start the process with `command`, without waiting until it is ready.
 
@@ -144,7 +170,9 @@ class ManagedProcess:
                 on_line=self._handle_output_line,
                 on_exit=self._handle_exit,
                 on_error_line=self._handle_error_line,
+                includes_descendants=self._includes_descendants,
             )
+            self._set_status("starting")
             if self._ready_pattern is None:
                 self._mark_ready()
 
@@ -200,7 +228,10 @@ class ManagedProcess:
             if self._status == "paused":
                 raise SupervisorError(f"{self.name} is already paused")
             child, now = self._require_running_child(), time.time()
-            child.pause()
+            try:
+                child.pause()
+            except OSError as error:
+                raise SupervisorError(f"{self.name} cannot be paused: {error}") from error
             self._record(child.pid, "pause", now, "")
             self._set_status("paused")
 
@@ -215,8 +246,8 @@ class ManagedProcess:
                 raise SupervisorError(f"{self.name} is not paused")
             child = self._require_running_child()
             self._record(child.pid, "resume", time.time(), "")  # first, so that it precedes the process's events
-            child.resume()
             self._set_status("running" if self._ready else "starting")
+            child.resume()
 
     def wait_ready(self, timeout_s: float) -> bool:
         """Wait until the process is ready. Return False if it exits first or `timeout_s` seconds pass."""
@@ -247,8 +278,9 @@ class ManagedProcess:
         if self._ready_pattern is not None and self._ready_pattern.match(line):
             with self._status_changed:
                 self._mark_ready()
-        else:
-            self._on_line(self.name, line)
+            if not self._shows_ready_line:
+                return
+        self._on_line(self.name, line)
 
     def _handle_error_line(self, line: str) -> None:
         if self._shown_errors is not None and self._shown_errors.match(line):
@@ -278,6 +310,7 @@ class ManagedProcess:
 
     def _set_status(self, status: ProcessStatus) -> None:
         self._status = status
+        self._on_status(status)
         self._status_changed.notify_all()
 
 
@@ -301,7 +334,7 @@ def describe_exit(returncode: int, requested: RequestedExitKind | None, errors: 
 class AutoRestartingProcess:
     """A process and the timer that restarts it after an unexpected exit. All methods are thread-safe.
 
-    Only the worker is restarted in this way: it holds no Raft state, and jobs would wait forever without it.
+    Only workers are restarted in this way: they hold no Raft state, and jobs would wait forever without them.
     """
 
     def __init__(
@@ -318,6 +351,7 @@ class AutoRestartingProcess:
 
     def start(self) -> None:
         """Start the process and enable automatic restarts. Raise `SupervisorError` if it cannot be started."""
+        self.disable_restarts()  # One may be pending.
         with self._lock:
             self._should_run = True
             self._start_process()
@@ -330,18 +364,13 @@ class AutoRestartingProcess:
             self._schedule_restart()
             return self._delay_s
 
-    def stop(self, grace_s: float) -> None:
-        """Disable restarts, ask the process to exit, and kill it after `grace_s` seconds."""
-        self._disable_restarts()
-        self.process.stop(grace_s)
-
     def kill(self) -> None:
         """Disable restarts and kill the process."""
-        self._disable_restarts()
+        self.disable_restarts()
         with suppress(SupervisorError):  # it has already exited
             self.process.kill()
 
-    def _disable_restarts(self) -> None:
+    def disable_restarts(self) -> None:
         with self._lock:
             self._should_run = False
             timer, self._timer = self._timer, None

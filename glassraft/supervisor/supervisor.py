@@ -1,4 +1,4 @@
-"""The processes of a local cluster: its nodes, and a worker that is restarted automatically.
+"""The processes of a local cluster: its nodes, and its workers (local_workers.py).
 
 A node that exits is never restarted automatically, so that the user can watch how the others cope without it.
 A node that repairs damaged files does so within its process, which the supervisor leaves alone.
@@ -9,26 +9,25 @@ import re
 import sys
 import time
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
-from typing import Literal
 
 from glassraft.config import Config, NodeAddress
-from glassraft.events.launcher_log import record_launcher_event
-from glassraft.supervisor.child_process import CAN_PAUSE_PROCESSES, ProcessSpawner
+from glassraft.events.launcher_log import record_launcher_event, record_worker_event
+from glassraft.supervisor.child_process import ProcessSpawner
+from glassraft.supervisor.local_workers import LocalWorkers
 from glassraft.supervisor.restartable_process import (
-    PAUSE_UNSUPPORTED_MESSAGE,
+    EVERY_LINE_PATTERN,
     STOP_GRACE_S,
-    AutoRestartingProcess,
     ManagedProcess,
+    ProcessAction,
     ProcessExit,
     ProcessStatus,
     SupervisorError,
 )
 from glassraft.util.entry_script_paths import SCRIPTS_DIR
 
-NodeProcessAction = Literal["start", "kill", "pause", "resume", "restart", "stop"]
 NodeCommandLineFactory = Callable[[int], Sequence[str]]
 
 BACKUP_COPY_BYTES_PER_S = 5_000_000
@@ -36,8 +35,6 @@ BACKUP_COPY_BYTES_PER_S = 5_000_000
 
 NODE_READY_PATTERN = re.compile(r".*n\d+ serves \S+:\d")
 """A node's startup message. It may follow the unfinished line of a `print` in another thread."""
-
-EVERY_LINE_PATTERN = re.compile("")
 
 
 def build_jobs_cli_argv(command: str, tasks: Sequence[str]) -> list[str]:
@@ -57,7 +54,7 @@ class ProcessActionCheck:
 
 
 class Supervisor:
-    """A manager that starts, watches and stops the nodes and worker of one cluster configuration.
+    """A manager that starts, watches and stops the nodes and workers of one cluster configuration.
 
     Use it as a context manager, or call `close`. Methods may be called from any thread, and the callbacks run on
     background threads.
@@ -79,8 +76,8 @@ class Supervisor:
         Args:
             config: The cluster's configuration.
             node_command: Returns the command line for a node ID. The default runs node.py.
-            worker_command: The worker's command line. The default runs jobs.py.
-            tasks: Additional modules or files from which the default worker loads tasks.
+            worker_command: A worker's command line, without its name and its log file. The default runs jobs.py.
+            tasks: Additional modules or files from which the default workers load tasks.
             backup: A backup from which a new cluster is restored.
             on_exit: Called with a `ProcessExit` whenever a process exits.
             on_line: Called with a process's name and each line of its stdout and stderr. If it blocks, the process
@@ -95,10 +92,14 @@ class Supervisor:
         self._initial_members: set[int] = set()
         self._join_contacts: dict[int, NodeAddress] = {}
         self._nodes = {node.id: self._make_process(node) for node in config.nodes}
-        worker = ManagedProcess(
-            "worker", self._spawner, shown_errors=EVERY_LINE_PATTERN, on_exit=self._handle_worker_exit, on_line=on_line
+        self.workers = LocalWorkers(
+            config,
+            self._spawner,
+            worker_command or self._default_worker_argv(tasks),
+            on_exit=on_exit,
+            on_line=on_line,
+            record=self._record_worker_event,
         )
-        self.worker = AutoRestartingProcess(worker, worker_command or self._default_worker_argv(tasks))
 
     def __enter__(self) -> "Supervisor":
         return self
@@ -216,7 +217,7 @@ class Supervisor:
             self.node(node_id).stop()
         self.start(node_id)
 
-    def can(self, action: NodeProcessAction, node_id: int) -> ProcessActionCheck:
+    def can(self, action: ProcessAction, node_id: int) -> ProcessActionCheck:
         """Return whether a node can currently be started, killed, paused and so on, with the reason if it cannot.
 
         Raises:
@@ -225,22 +226,12 @@ class Supervisor:
         process = self.node(node_id)
         if self._closed:
             return ProcessActionCheck("the cluster is stopping")
-        if action in ("pause", "resume") and not CAN_PAUSE_PROCESSES:
-            return ProcessActionCheck(PAUSE_UNSUPPORTED_MESSAGE)
-        if action == "resume" and process.status != "paused":
-            return ProcessActionCheck(f"{process.name} is not paused")
-        if action == "pause" and process.status == "paused":
-            return ProcessActionCheck(f"{process.name} is already paused")
-        if action == "start" and process.alive:
-            return ProcessActionCheck(f"{process.name} is already running")
-        if action not in ("start", "restart") and not process.alive:
-            return ProcessActionCheck(f"{process.name} is not running")
-        return ProcessActionCheck()
+        return ProcessActionCheck(process.find_obstacle(action))
 
     def stop_all(self, grace_s: float = STOP_GRACE_S) -> None:
-        """Stop the worker and then all nodes, killing any process that has not exited within `grace_s` seconds."""
+        """Stop the workers and then all nodes, killing any process that has not exited within `grace_s` seconds."""
         self._closed = True
-        self.worker.stop(grace_s)
+        self.workers.stop_all(grace_s)
         deadline = time.monotonic() + grace_s
         for process in self._nodes.values():
             process.announce_group_stop()  # Otherwise, the first node to exit would look like a failure to the rest.
@@ -251,9 +242,9 @@ class Supervisor:
             process.finish(deadline - time.monotonic())
 
     def kill_all(self) -> None:
-        """Kill the worker and all nodes immediately."""
+        """Kill the workers and all nodes immediately."""
         self._closed = True
-        self.worker.kill()
+        self.workers.kill_all()
         for process in self._nodes.values():
             with contextlib.suppress(SupervisorError):  # it has already exited
                 process.kill()
@@ -276,8 +267,12 @@ class Supervisor:
             else None,
         )
 
-    def _handle_worker_exit(self, exit_info: ProcessExit) -> None:
-        self._on_exit(replace(exit_info, again_s=self.worker.schedule_restart_if_crashed(exit_info)))
+    def _record_worker_event(self, worker: str, kind: str, text: str) -> None:
+        """Record an event in the stream of a node, preferably of one that is running."""
+        if self.config.log_events:
+            node_id, node = max(self._nodes.items(), key=lambda item: (item[1].status == "running", item[1].alive))
+            pid = node.pid or (node.last_exit.pid if node.last_exit else 0)
+            record_worker_event(self.config.folders.logs, node_id, pid, worker, kind, text)
 
     def _default_node_argv(self, node_id: int) -> list[str]:
         command = [sys.executable, str(SCRIPTS_DIR / "node.py"), "--id", str(node_id)]

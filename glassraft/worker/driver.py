@@ -12,7 +12,7 @@ from collections import deque
 from collections.abc import Callable, Collection, Sequence
 from contextlib import suppress
 from queue import Empty, SimpleQueue
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from glassraft.errors import DamagedQueue, GlassraftError
 from glassraft.worker.core import actions, events
@@ -25,6 +25,9 @@ from glassraft.worker.lease_renewal_process import LeaseRenewalProcess
 from glassraft.worker.queue_client_interface import LOGGER
 from glassraft.worker.queue_requests import QueueRequests
 from glassraft.worker.task_name_check import TaskNameConflict
+
+if TYPE_CHECKING:
+    from glassraft.worker.log_file import WorkerLog
 
 MAX_SLEEP_S: Final = 0.5
 """Maximum seconds for which `run` sleeps. On Windows, a waiting thread handles no signals."""
@@ -57,6 +60,7 @@ class WorkerDriver:
             name: SimpleQueue() for name in ("claim", "renew", "report", "problem", "start", "signal")
         }
         """The calls that each thread has yet to make."""
+        self.log: WorkerLog | None = None
         self.is_stopping = False
         self.error: BaseException | None = None
         """The exception that stopped the worker, if any."""
@@ -129,11 +133,11 @@ class WorkerDriver:
             case actions.AbandonStart():
                 self._runner.abandon_start(action.process)
             case actions.SendClaim():
-                self._send("claim", lambda: requests.claim(action, self.describe_load()), events.ClaimFailed)
+                self._send("claim", action, lambda: requests.claim(action, self.describe_load()), events.ClaimFailed)
             case actions.SendRenewals():
-                self._send("renew", lambda: requests.renew(action, self.describe_load()), events.RenewalFailed)
+                self._send("renew", action, lambda: requests.renew(action, self.describe_load()), events.RenewalFailed)
             case actions.SendOutcomes():
-                self._send("report", lambda: requests.report(action), events.ReportFailed)
+                self._send("report", action, lambda: requests.report(action), events.ReportFailed)
             case actions.SendKnownTasks():
                 self._calls["report"].put(lambda: self.step(requests.send_known_tasks(action)))
             case actions.SendProblem():
@@ -162,7 +166,11 @@ class WorkerDriver:
             self.step(events.ProcessFailed(process, f"cannot start a thread ({error})"))
 
     def _send(
-        self, thread: str, request: Callable[[], events.Event], failed: Callable[[GlassraftError], events.Event]
+        self,
+        thread: str,
+        action: actions.Action,
+        request: Callable[[], events.Event],
+        failed: Callable[[GlassraftError], events.Event],
     ) -> None:
         def send() -> None:
             try:
@@ -174,6 +182,10 @@ class WorkerDriver:
                 response = events.Claimed([])
             except GlassraftError as error:
                 response = failed(error)
+                if self.log is not None:
+                    self.log.record_failure(action, error)
+            if self.log is not None:
+                self.log.record(action, response)
             self.step(response)
 
         self._calls[thread].put(send)

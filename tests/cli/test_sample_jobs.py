@@ -11,7 +11,8 @@ from pathlib import Path
 import pytest
 
 import jobs
-from glassraft import GiveUp
+from glassraft import GiveUp, JobQueue
+from glassraft.tasks.current_job_context import NullWorkerChannel, use_as_current_job
 from glassraft.tasks.registry import TASKS
 
 
@@ -129,3 +130,31 @@ def test_sample_tasks_have_summaries_and_nap_returns_json() -> None:
     assert len(samples) >= 6
     assert all(each.summary.endswith(".") for each in samples)
     json.dumps(jobs.nap(0.0))
+
+
+@pytest.mark.parametrize(
+    ("task", "notes", "result"),
+    [
+        (jobs.demo_payment, ["payments=1", "payments=2"], "paid 2 times"),
+        (jobs.demo_idempotent_payment, ["payments=1", "payments=1 skipped=1"], "paid once"),
+    ],
+)
+def test_second_attempt_reports_the_ledgers_count_although_the_first_reported_nothing(task, notes, result) -> None:
+    channel, reports = NullWorkerChannel(), []
+    channel.report_progress = reports.append
+    with JobQueue.embedded() as queue:
+        queue.submit(task)
+        [claimed] = queue.take("w1")
+    for _ in range(2):
+        with use_as_current_job(claimed, channel):
+            returned = task(0)
+    assert ([report.note for report in reports], returned) == (notes, result)
+
+
+def test_demo_retry_fails_twice_and_then_succeeds() -> None:
+    job = {"id": "c16j00", "task": "demo_retry", "queue": "default", "attempt": 1, "token": 1, "timeout_ms": None}
+    for failures in (0, 1):
+        with use_as_current_job({**job, "failures": failures}), pytest.raises(RuntimeError, match="simulated"):
+            jobs.demo_retry(seconds=0)
+    with use_as_current_job({**job, "failures": 2}):
+        assert jobs.demo_retry(seconds=0) == "succeeded in attempt 3"

@@ -54,6 +54,36 @@ def test_config_option_is_accepted_before_or_after_command(command: str, monkeyp
         assert cluster.parse_arguments().config == "mine.json"
 
 
+@pytest.mark.parametrize(
+    ("options", "configured", "count"),
+    [("", {}, 1), ("--nodes 1", {"count": 2}, 2), ("--workers 4", {"count": 2}, 4), ("--no-worker", {"count": 2}, 0)],
+)
+def test_options_override_the_configured_number_of_workers(make_config, monkeypatch, options, configured, count):
+    config = make_config(3, worker=configured)
+    monkeypatch.setattr(sys, "argv", ["cluster.py", "--config", str(config.path), *options.split()])
+    assert cluster.prepare_cluster(cluster.parse_arguments()).worker.count == count
+
+
+@pytest.mark.parametrize(
+    ("options", "error"), [("17", "from 0 to 16"), ("two", "from 0 to 16"), ("2 --no-worker", "not allowed with")]
+)
+def test_invalid_number_of_workers_is_rejected(monkeypatch, capsys, options, error):
+    monkeypatch.setattr(sys, "argv", ["cluster.py", "--workers", *options.split()])
+    with pytest.raises(SystemExit):
+        cluster.parse_arguments()
+    assert error in capsys.readouterr().err
+
+
+def test_fresh_deletes_the_workers_logs(make_config, monkeypatch):
+    config = make_config(1)
+    config.make_folders()
+    for name in ("worker-1.log", "worker-12.3.log", "worker-notes.log"):
+        (config.folders.logs / name).touch()
+    monkeypatch.setattr(sys, "argv", ["cluster.py", "--config", str(config.path), "--fresh"])
+    cluster.prepare_cluster(cluster.parse_arguments())
+    assert [path.name for path in config.folders.logs.iterdir()] == ["worker-notes.log"]
+
+
 @pytest.mark.lengthy
 def test_sigterm_stops_the_cluster_with_no_election_and_no_warning(make_config, run_cluster):
     """An election timeout of 2 to 3 s keeps a busy host from causing an election or a warning."""
@@ -119,7 +149,7 @@ def test_worker_runs_sample_and_user_tasks_and_is_restarted_after_kill(
         assert queue.result(queue.submit("primes", 1, 200_000), 30) == 17_984
         assert queue.submit("greet", "Ada", queue="mail").result(LINE_TIMEOUT_S) == "hello Ada"
         os.kill(process.worker_pid(), signal.SIGKILL)
-        process.wait_for_line(r"^worker exited: killed by signal 9 \(SIGKILL\)")
+        process.wait_for_line(r"^w1 exited: killed by signal 9 \(SIGKILL\)")
         process.wait_for_line(r"Restarting it in 0\.5 s")
         assert queue.result(queue.submit("primes", 1, 10), 30) == 4
     started = process.descendants()
@@ -166,7 +196,7 @@ def test_flood_to_unread_output_stalls_neither_a_job_nor_the_stop(make_config: M
         eventually(lambda: not descendants(process.pid), LINE_TIMEOUT_S)
         lines = process.stdout.read().splitlines()
     assert process.returncode == 0
-    assert f"worker: {text}" in lines
+    assert f"w1: {text}" in lines
     assert any(line.startswith("Dropped ") for line in lines)
 
 

@@ -14,12 +14,8 @@ from glassraft.client.client import JobQueue
 from glassraft.errors import GlassraftError
 from glassraft.events import Fold, MessageRecord, merge_by_time, read_all
 from glassraft.gui.controllers.base import NodeOperation
-from glassraft.gui.controllers.node_processes import (
-    SAMPLE_JOB_SPECS,
-    SAMPLE_SLEEP_JOB_SPECS,
-    AttachedClusterControls,
-    NodeProcessControls,
-)
+from glassraft.gui.controllers.node_processes import AttachedClusterControls, NodeProcessControls
+from glassraft.gui.controllers.sample_jobs import BURST_JOBS, JOB_BY_KIND
 from glassraft.rpc.xmlrpc_faults import Fault
 from tests.conftest import MakeCluster
 from tests.support.live_cluster import Cluster, PortAllocator, eventually, write_config
@@ -58,11 +54,14 @@ def test_sample_jobs_are_submitted(make_cluster: MakeCluster) -> None:
         assert controls.can_perform_operation("submit", 0) == (True, "")
         controls.submit_sample_jobs()
         assert [job["task"] for job in queue.list()["jobs"]] == ["nap"]
-        assert (
-            controls.submit_many_jobs()
-            == f"{len(SAMPLE_JOB_SPECS) + len(SAMPLE_SLEEP_JOB_SPECS)} sample jobs submitted"
-        )
-        assert {job["task"] for job in queue.list()["jobs"]} == {task for task, _ in SAMPLE_JOB_SPECS}
+        assert controls.submit_many_jobs() == f"{len(BURST_JOBS)} sample jobs submitted"
+        assert {job["task"] for job in queue.list()["jobs"]} == {job["task"] for job in BURST_JOBS}
+        for kind, job in JOB_BY_KIND.items():
+            controls.submit_sample_job(kind)
+            assert queue.list()["jobs"][0]["task"] == job["task"]
+        for listed in queue.list()["jobs"]:
+            details = queue.get(listed["id"])
+            assert (details["lease_ms"], details["backoff_delays"]) == (10_000, "[1000]")
 
 
 @pytest.mark.parametrize("allow_faults", [False, True])

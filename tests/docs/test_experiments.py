@@ -2,7 +2,7 @@
 
 import re
 
-from glassraft.gui.controllers.node_processes import SINGLE_JOB_LEASE_MS
+from glassraft.gui.controllers.sample_jobs import LEASE_MS
 from glassraft.narration.node_records import StartFailed
 from tests.support.scripts import ROOT
 from tests.truth.wording import EXAMPLES_FILE
@@ -23,4 +23,4 @@ def test_quoted_lines_have_the_wording_of_the_logs():
 
 
 def test_stated_lease_is_that_of_the_button():
-    assert f"lease of {SINGLE_JOB_LEASE_MS // 1000} s" in SECTION
+    assert f"lease of {LEASE_MS // 1000} s" in SECTION

@@ -47,7 +47,7 @@ def start(config, running):
     supervisor = Mock(config=config, copying_s=0, statuses=lambda: dict.fromkeys(running, "running"))
     with (
         patch.object(sys, "dont_write_bytecode", True),
-        closing(ClusterStart(supervisor, ClusterStatusPrinter(config), read_voters(config), has_worker=False)) as start,
+        closing(ClusterStart(supervisor, ClusterStatusPrinter(config), read_voters(config))) as start,
     ):
         start.begin()
         eventually(lambda: start.is_over)

@@ -396,3 +396,12 @@ def test_has_waiting_worker_checks_queue_liveness_and_task(lone_leader: ReplicaH
     takes = lone_leader.replica.long_polls
     queries = [("left", "a"), ("some", "a"), ("some", "b"), ("any", "b"), ("other", "a")]
     assert [takes.has_waiting_worker(*each) for each in queries] == [False, True, False, True, False]
+
+
+def test_idle_worker_is_served_before_a_busy_one_that_has_waited_longer(lone_leader: ReplicaHarness) -> None:
+    busy, busy_done = lone_leader.make_take("busy")
+    busy.is_worker_busy = True
+    idle, idle_done = lone_leader.make_take("idle")
+    lone_leader.run_once(busy, idle)
+    lone_leader.submit()
+    assert still_waiting(busy_done, idle_done) == [True, False]

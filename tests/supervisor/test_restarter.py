@@ -10,8 +10,8 @@ from tests.support.live_cluster import eventually
 
 def test_crashed_worker_restarts_with_exponential_backoff(make_supervisor: MakeSupervisor, exits: ExitRecorder) -> None:
     supervisor = make_supervisor(worker="import sys; sys.exit('no cluster')")
-    supervisor.worker.first_delay_s = 0.01
-    supervisor.worker.start()
+    supervisor.workers["w1"].first_delay_s = 0.01
+    supervisor.workers.start_all()
     eventually(lambda: len(exits.list) >= 4)
     delays = [end.again_s for end in exits.list[:4]]
     assert delays == [0.01, 0.02, 0.04, 0.08]
@@ -20,18 +20,18 @@ def test_crashed_worker_restarts_with_exponential_backoff(make_supervisor: MakeS
 
 def test_stopped_worker_is_not_restarted(make_supervisor: MakeSupervisor, exits: ExitRecorder) -> None:
     supervisor = make_supervisor()
-    supervisor.worker.start()
-    supervisor.worker.stop(grace_s=5)
+    supervisor.workers.start_all()
+    supervisor.workers.stop_all(grace_s=5)
     assert [end.again_s for end in exits.list] == [None]
-    assert not supervisor.worker.process.alive
+    assert not supervisor.workers["w1"].process.alive
 
 
 def test_worker_can_be_stopped_while_restart_is_pending(make_supervisor: MakeSupervisor, exits: ExitRecorder) -> None:
     supervisor = make_supervisor(worker="import sys; sys.exit(1)")
-    supervisor.worker.first_delay_s = 60
-    supervisor.worker.start()
+    supervisor.workers["w1"].first_delay_s = 60
+    supervisor.workers.start_all()
     eventually(lambda: exits.list)
-    supervisor.worker.stop(grace_s=1)
+    supervisor.workers.stop_all(grace_s=1)
     assert len(exits.list) == 1
 
 
@@ -41,8 +41,8 @@ def test_kill_all_kills_nodes_even_if_worker_exits_concurrently(
     """The worker exits between the liveness check and the signal."""
     supervisor = make_supervisor()
     supervisor.start(1)
-    supervisor.worker.start()
-    supervisor.worker.process.kill()
+    supervisor.workers.start_all()
+    supervisor.workers["w1"].process.kill()
     is_alive, seen = ManagedProcess.alive.__get__, iter([True])
     with monkeypatch.context() as patched:
         patched.setattr(ManagedProcess, "alive", property(lambda process: next(seen, is_alive(process))))

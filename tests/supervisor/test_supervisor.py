@@ -223,8 +223,8 @@ def test_stderr_of_running_node_and_worker_is_forwarded(make_supervisor: MakeSup
     script = "import sys; print('careful', file=sys.stderr); sys.stdin.read()"
     supervisor = make_supervisor(script, worker=script, on_line=lambda *line: lines.append(line))
     supervisor.start(1)
-    supervisor.worker.start()
-    eventually(lambda: sorted(lines) == [("n1", "careful"), ("worker", "careful")])
+    supervisor.workers.start_all()
+    eventually(lambda: sorted(lines) == [("n1", "careful"), ("w1", "careful")])
 
 
 def test_ready_line_is_recognised_after_unfinished_line(make_supervisor: MakeSupervisor) -> None:
@@ -252,7 +252,6 @@ def test_allowed_actions_depend_on_node_status(make_supervisor: MakeSupervisor) 
 def test_pause_is_rejected_on_platform_without_sigstop(
     make_supervisor: MakeSupervisor, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("glassraft.supervisor.supervisor.CAN_PAUSE_PROCESSES", False)
     monkeypatch.setattr("glassraft.supervisor.restartable_process.CAN_PAUSE_PROCESSES", False)
     supervisor = make_supervisor()
     supervisor.start(1)
@@ -275,7 +274,7 @@ def test_close_does_not_leak_threads(make_supervisor: MakeSupervisor) -> None:
     before = set(threading.enumerate())
     supervisor = make_supervisor()
     supervisor.start_all()
-    supervisor.worker.start()
+    supervisor.workers.start_all()
     supervisor.close()
     assert set(threading.enumerate()) <= before
 

@@ -14,6 +14,14 @@ from glassraft.narration.node_log_statements import CustomCommandApplied
 from glassraft.narration.node_records import StartFailed
 from glassraft.narration.replication_records import NoQuorumReturned
 from glassraft.narration.statement import Statement
+from glassraft.narration.worker_log_statements import (
+    WorkerClaimed,
+    WorkerRejected,
+    WorkerReported,
+    WorkerRequestFailed,
+    WorkerStarted,
+    WorkerStopped,
+)
 from tests.support.sampling import mostly_lengthy, mostly_thorough
 from tests.truth import wording
 from tests.truth.registry import CHECKS, check_counts, checked_statements
@@ -28,6 +36,10 @@ NOT_COMPARED = {
     CustomCommandApplied: "the simulator proposes only built-in commands",
     StartFailed: "only the entry point of a real process writes it",
     NoQuorumReturned: "only the RPC service logs this response, and the simulator does not run that service",
+    **dict.fromkeys(
+        (WorkerStarted, WorkerStopped, WorkerClaimed, WorkerReported, WorkerRejected, WorkerRequestFailed),
+        "only a real worker writes it; tests/worker/test_log_file.py compares it with a queue's responses",
+    ),
 }
 """The kinds of statement that the simulator cannot produce."""
 

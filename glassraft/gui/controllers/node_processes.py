@@ -2,15 +2,18 @@
 
 __lazy_modules__ = ["glassraft.client.client"]
 
-from collections.abc import Mapping, Sequence
+import json
+import time
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 from functools import cached_property
+from pathlib import Path
+from typing import Any, Literal
 
 from glassraft.auth.credentials import load_user_credentials
 from glassraft.client.client import JobQueue
 from glassraft.config import Config
 from glassraft.errors import GlassraftError
-from glassraft.events.network_fault_types import MAX_HOLD_S
 from glassraft.explanation_types import Answer
 from glassraft.gui.controllers.base import (
     FEATURE_BY_OPERATION_BEYOND_FIGURE_2,
@@ -18,39 +21,23 @@ from glassraft.gui.controllers.base import (
     ClusterOperation,
     NetworkLink,
     NodeOperation,
+    SampleJob,
+    WorkerOperation,
 )
+from glassraft.gui.controllers.sample_jobs import BURST_JOBS, JOB_BY_KIND, SINGLE_JOB
 from glassraft.gui.controllers.slow_submitter import SlowSubmitter
-from glassraft.gui.event_sources.base import WorkerStatus
+from glassraft.gui.event_sources.base import WorkerStatus, wall_clock
 from glassraft.node.preflight import is_port_in_use
 from glassraft.rpc.leader_client import LeaderClient
 from glassraft.supervisor import ProcessExit, Supervisor
 from glassraft.supervisor.admin_client import remove_server, set_network_faults, transfer_leadership
-from glassraft.supervisor.supervisor import NodeProcessAction as ProcessAction
+from glassraft.supervisor.restartable_process import ProcessAction
 
-SINGLE_JOB_SLEEP_S = 25
-"""The run time of the job that S submits. It lets the user watch the submission and then kill the leader."""
-
-SINGLE_JOB_LEASE_MS = round((MAX_HOLD_S + 30) * 1000)
-"""The lease of that job, which outlasts a hold of the next submission. No renewal is committed during a hold."""
-
-SINGLE_JOB = {"task": "nap", "args": [SINGLE_JOB_SLEEP_S], "lease_ms": SINGLE_JOB_LEASE_MS}
+LIST_WORKERS_TIMEOUT_S = 0.5
+"""Seconds for which a new worker waits for the names that are in use. It also starts if there is no leader."""
 
 NEW_NODE_START_TIMEOUT_S = 120.0
 """Seconds to wait for a new node to serve. A node that finds no leader exits much earlier."""
-
-SAMPLE_JOB_SPECS = [
-    ("primes", [1, 200_000]),
-    ("word_count", ["docs/glossary.md"]),
-    ("pi", [300_000]),
-    ("mandelbrot", [320, 240]),
-    ("collatz", [50_000]),
-    ("sorting_race", [1_000]),
-    ("flaky", [0.5]),
-    ("nap", [1.0]),
-]
-"""The jobs that J submits: one for each sample task in `jobs.py`."""
-SAMPLE_SLEEP_JOB_SPECS = [("nap", [2.0])] * 12
-"""Extra sleeping jobs for J, which give the user time to kill a leader while jobs run."""
 
 PROCESS_ACTION_BY_NODE_OPERATION: Mapping[ClusterOperation, ProcessAction] = {
     "kill": "kill",
@@ -117,10 +104,16 @@ class AttachedClusterControls:
         )
 
     def submit_sample_jobs(self) -> None:
+        self._submit(SINGLE_JOB)
+
+    def submit_sample_job(self, kind: SampleJob) -> None:
+        self._submit(JOB_BY_KIND[kind])
+
+    def _submit(self, job: Mapping[str, Any]) -> None:
         if self._config.allow_faults:
-            self._submitter.submit(SINGLE_JOB)
+            self._submitter.submit(job)
         else:
-            self._queue.submit("nap", SINGLE_JOB_SLEEP_S)
+            self._queue.submit_many([job])
 
     def submit_held_job(self) -> None:
         self._submitter.submit(SINGLE_JOB, is_held=True)
@@ -132,12 +125,12 @@ class AttachedClusterControls:
         self._submitter.hold(term, index, is_held=is_held)
 
     def submit_many_jobs(self) -> str:
-        jobs = self._queue.submit_many([*SAMPLE_JOB_SPECS, *SAMPLE_SLEEP_JOB_SPECS])
+        jobs = self._queue.submit_many(BURST_JOBS)
         return f"{len(jobs)} sample jobs submitted"
 
 
 class NodeProcessControls(AttachedClusterControls):
-    """Cluster controls that also act on the node processes of a `Supervisor`. Call `close` after use."""
+    """Cluster controls that also act on the nodes and workers of a `Supervisor`. Call `close` after use."""
 
     def __init__(self, supervisor: Supervisor) -> None:
         super().__init__(supervisor.config)
@@ -187,7 +180,33 @@ class NodeProcessControls(AttachedClusterControls):
         return reasons
 
     def take_worker_changes(self) -> Sequence[WorkerStatus]:
-        return []
+        offset_s = wall_clock() - time.monotonic()
+        changes = self._supervisor.workers.take_changes()
+        return [WorkerStatus(each.name, each.status, each.mono + offset_s) for each in changes]
+
+    def can_perform_worker_operation(self, operation: WorkerOperation | Literal["add"], name: str) -> tuple[bool, str]:
+        workers = self._supervisor.workers
+        if operation == "add":
+            reason = workers.find_obstacle_to_adding()
+        else:
+            reason = workers.find_obstacle("start" if operation == "restart" else operation, name)
+        return not reason, reason
+
+    def perform_worker_operation(self, operation: WorkerOperation, name: str) -> None:
+        self._supervisor.workers.perform("start" if operation == "restart" else operation, name)
+
+    def add_worker(self) -> str:
+        return f"{self._supervisor.workers.add(self._list_worker_names())} was started"
+
+    def worker_log_path(self, name: str) -> Path | None:
+        return self._supervisor.workers.log_path(name)
+
+    def _list_worker_names(self) -> Collection[str]:
+        try:
+            response = self._client.call("ListWorkers", timeout_s=LIST_WORKERS_TIMEOUT_S, changes=False)
+        except GlassraftError:
+            return ()
+        return [each["worker"] for each in json.loads(response["workers"])]
 
     def add_node(self) -> str:
         """Start a new node, and wait until it serves. Before that, it waits for a leader for a limited time."""
