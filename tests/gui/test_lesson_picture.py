@@ -120,11 +120,8 @@ def test_missing_response_counts_only_if_the_transcript_would_show_it(output, is
 def test_response_to_a_claim_names_the_claimed_job():
     with closing(Playground(["cluster 3 leader=n1", "propose n1 pay ship"])) as playground:
         playground.run_step("take w1 n1\ntake w2 n1\ntake w3 n1")
-        assert [request.text for request in find_client_requests(playground.current)[2:]] == [
-            "n1 gives pay to w1, token 4",
-            "n1 gives ship to w2, token 5",
-            "n1 responds to w3's claim, no job is ready",
-        ]
+        claims = find_client_requests(playground.current)[2:]
+    assert [each.response.claimed_jobs for each in claims] == [("pay",), ("ship",), ()]
 
 
 def test_job_names_follow_the_entries_of_each_term():

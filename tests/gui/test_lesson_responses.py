@@ -1,5 +1,6 @@
 """Tests that the lessons' pictures show each response, the states of jobs, and crashed workers."""
 
+import re
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, closing
 from pathlib import Path
@@ -56,15 +57,30 @@ def read_panel(window: SimulatedLessonWindow, name: str) -> str:
         (16, 6, "n1 rejects the read, not the leader"),
         (17, 5, "n2 acknowledges pay as a duplicate of entry 2"),
         (17, 9, "n2 rejects a, not the leader; try n1"),
-        (18, 6, "n1 gives paint to w2"),
-        (19, 2, "w1 has crashed"),
-        (19, 3, "w2 has crashed"),
     ],
 )
 def test_card_shows_the_answer_of_a_step(answer_step: AnswerStep, lesson: int, step: int, words: str) -> None:
     window = answer_step(lesson, step)
     assert words in read_panel(window, "cluster")
     assert words in " ".join(describe_picture(window))
+
+
+@pytest.mark.sampled(3)
+@pytest.mark.parametrize(
+    ("lesson", "step", "pattern"),
+    [
+        (88, 3, r"w1 killed .*lease expired .*w2 .*job invoice token 6 paid twice"),
+        (88, 5, r"w2 .*job invoice token 6 still paid once"),
+        (18, 2, r"w1 .*job paint token 3 .*w2 got no job"),
+        (18, 6, r"w2 .*job paint token 5 .*(done|lease)"),
+        (18, 7, r"w1 .*job paint token 3 rejected.*w2 .*job paint token 5"),
+        (19, 3, r"w1 killed .*w2 killed .*w3 .*job sweep (token |#)8 done"),
+    ],
+)
+def test_tiles_show_the_workers_of_a_step(answer_step: AnswerStep, lesson: int, step: int, pattern: str) -> None:
+    window = answer_step(lesson, step)
+    assert re.search(pattern, read_panel(window, "cluster"))
+    assert "→" not in read_panel(window, "cluster"), "a worker has no card"
 
 
 def test_worker_cannot_report_a_job_after_its_crash() -> None:
@@ -75,7 +91,8 @@ def test_worker_cannot_report_a_job_after_its_crash() -> None:
 
 def test_crash_of_a_node_does_not_mark_a_worker_with_its_name() -> None:
     with closing(Playground(["cluster 3 leader=n1", "propose n1 a", "take n2 n1", "crash n2"])) as playground:
-        assert find_client_requests(playground.current)[-1].is_running_claim
+        assert not find_client_requests(playground.current)[-1].has_client_crashed
+        assert playground.current.workers["n2"].job == "a"
         assert playground.current.process_states[2] != "running"
 
 

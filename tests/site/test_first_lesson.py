@@ -61,7 +61,7 @@ def test_lost_jobs_are_read_aloud_in_the_language_of_the_lesson():
 
 @pytest.mark.sampled(2)
 @pytest.mark.parametrize(("step", "colours"), [(5, ["violation_colour"] * 2), (8, ["success"])])
-def test_double_payment_and_its_cure_differ_in_the_number_and_colour_of_busy_workers(step, colours):
+def test_disagreement_and_consensus_differ_in_the_number_and_colour_of_busy_workers(step, colours):
     with visit(f"lesson=86&step={step}&result") as visitor:
         fills = [each.fill for each in find_shapes(visitor) if re.fullmatch(r"caller w\d \d", each.key)]
         assert fills == [getattr(visitor.window.theme, name) for name in colours]

@@ -1,4 +1,4 @@
-"""Checks of the cards of clients and workers, and of a playground's list of submissions."""
+"""Checks of the cards of clients and operators, and of a playground's list of submissions."""
 
 from dataclasses import replace
 from random import Random
@@ -7,7 +7,7 @@ from glassraft.gui.scene.client_requests import ClientRequest
 from glassraft.gui.scene.cluster_diagram import cluster_panel, request_cards
 from glassraft.gui.scene.cluster_diagram.request_cards import ReplayedRequest
 from glassraft.gui.scene.side_tabs import jobs_tab
-from glassraft.replica.loop_inputs import CommandApplied, NoJobsReady, ReadConfirmed
+from glassraft.replica.loop_inputs import CommandApplied, ReadConfirmed
 from glassraft.simulation.transcript_format import OUTCOME_UNKNOWN_REASONS
 from tests.truth.entry_label_checks import find_own_changes
 from tests.truth.registry import check, check_drawn, checks, each_frame
@@ -66,10 +66,6 @@ def check_client_request(request: ClientRequest, truth: Truth) -> None:
     if request.operation == "Configuration":
         change, member = request.description.split()
         sent = [each for each in sent if each.arguments == {change: int(member.removeprefix("n"))}]
-    if request.has_client_crashed:
-        assert request.text == f"{request.client} has crashed"
-        assert f"crash {request.client}" in truth.history.script
-        return
     if not request.number:
         assert request.text == "not sent yet"
         assert not request.is_submission or all(each.arrived_at >= truth.ts for each in sent)
@@ -90,11 +86,8 @@ def _check_read(text: str, actual: TrueRequest, index: int, truth: Truth) -> Non
 
 
 def _check_response(request: ClientRequest, actual: TrueRequest, truth: Truth) -> None:
-    node, verb, subject, *_ = request.text.split()
+    node, verb, *_ = request.text.split()
     assert node == f"n{actual.node}"
-    if isinstance(actual.result, NoJobsReady):
-        assert request.text.endswith("no job is ready")
-        return
     if isinstance(actual.result, ReadConfirmed):
         _check_read(request.text, actual, actual.result.index, truth)
         return
@@ -111,10 +104,7 @@ def _check_response(request: ClientRequest, actual: TrueRequest, truth: Truth) -
         assert find_own_changes(truth.history.committed[int(original)], truth)
     elif actual.operation == "Configuration":
         assert verb == "acknowledges"
-    elif actual.operation == "Take" and changes:
-        assert (verb, subject) == ("gives", changes[0].task)
-        assert request.text.endswith(f"to {changes[0].worker}, token {changes[0].log_index}")
-    elif actual.operation != "Take":
+    else:
         assert verb == ("acknowledges" if changes else "rejects")
 
 

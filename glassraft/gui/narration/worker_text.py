@@ -5,13 +5,16 @@ A tile can be narrow, so most texts have several wordings, the longest first.
 
 import math
 from collections.abc import Iterator, Sequence
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from glassraft.events import records
 from glassraft.gui.model.cluster_model import ClusterModel
 from glassraft.gui.model.workers import Call, Ending, Lease, Worker
 from glassraft.jobqueue.states import RUNNING
 from glassraft.util.plurals import format_count
+
+if TYPE_CHECKING:
+    from glassraft.playground.history_tree import HistoryStep
 
 REJECTION_DISPLAY_S: Final = 8.0
 """Seconds for which a rejection keeps its row although its worker has other jobs."""
@@ -84,6 +87,19 @@ def word_state(worker: Worker, *, are_leases_known: bool, can_click: bool, is_fr
     if leases:
         return format_count(len(leases), "job"), ""
     return "idle" if worker.state == "running" else "no jobs", ""
+
+
+def word_fruitless_claim(step: "HistoryStep", worker: Worker) -> Sequence[str]:
+    """Return the wordings of a scripted claim that has no response, or got no job in `step`. No event records it."""
+    snapshot = step.workers.get(worker.name)
+    if snapshot is None or snapshot.state != "running" or snapshot.last_operation != "Take" or snapshot.job:
+        return ()
+    node, _ = snapshot.last_recipient
+    if snapshot.is_awaiting_response:
+        return f"waits for n{node}", "waits"
+    if any(each.label == f"{worker.name}'s Take" for each in step.responses):
+        return f"got no job from n{node}", "got no job", "no job"
+    return ()
 
 
 def word_ending(worker: Worker, ending: Ending) -> Sequence[str]:

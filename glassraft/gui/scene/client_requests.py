@@ -21,14 +21,8 @@ READER: Final = "reader"
 """The name under which reads are shown. It differs, so that a submission does not take the card of a pending read."""
 OPERATOR: Final = "operator"
 
-_WORKER_OPERATIONS: Final = {
-    "take": ("Take", "claim a job"),
-    "extend": ("Extend", "extend lease"),
-    "complete": ("Complete", "complete job"),
-    "fail": ("Fail", "fail job"),
-    "return": ("Release", "release job"),
-}
-"""For each script command of a worker: the operation's name in the transcript, and its description."""
+_WORKER_OPERATIONS: Final = {"take": "Take", "complete": "Complete", "fail": "Fail", "return": "Release"}
+"""The name in the transcript of each script command that begins or ends a worker's attempt."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -55,14 +49,12 @@ class ClientRequest(Statement):
         return self.operation == "Submit"
 
     @property
-    def is_running_claim(self) -> bool:
-        """Whether this request has given jobs to a worker that has not crashed since."""
-        return self.response is not None and bool(self.response.claimed_jobs) and not self.has_client_crashed
+    def is_from_worker(self) -> bool:
+        """Whether the request has no card, because the strip of workers shows it."""
+        return self.operation in _WORKER_OPERATIONS.values()
 
     @property
     def text(self) -> str:
-        if self.has_client_crashed:
-            return f"{self.client} has crashed"
         if self.response is None:
             return "no response" if self.number else "not sent yet"
         return f"n{self.node} {self.outcome}"
@@ -73,13 +65,11 @@ class ClientRequest(Statement):
         response = self.response
         if response is None:
             return ""
-        if response.claimed_jobs:
-            return f"gives {'+'.join(response.claimed_jobs)} to {self.client}, token {response.outcome.token}"
         if response.outcome.kind == "read":
             return _describe_served_read(response)
         if response.duplicate_of is not None:
             return f"acknowledges {self.label} as a duplicate of entry {response.duplicate_of}"
-        names = {"Take": f"{self.client}'s claim", "Read": "the read", "Configuration": "the change"}
+        names = {"Read": "the read", "Configuration": "the change"}
         redirect = "" if response.leader_hint is None else f"; try n{response.leader_hint}"
         return response.outcome.describe(names.get(self.operation, self.label)) + redirect
 
@@ -122,10 +112,9 @@ class _RequestParser:
                 label = f"{change} {member}"
                 return [ClientRequest(OPERATOR, id, label, label, "Configuration") for id in find_node_ids(node)]
             case [command, worker, node] if command in _WORKER_OPERATIONS:
-                operation, text = _WORKER_OPERATIONS[command]
-                return [
-                    ClientRequest(worker, id, text, f"{worker}'s {operation}", operation) for id in find_node_ids(node)
-                ]
+                operation = _WORKER_OPERATIONS[command]
+                label = f"{worker}'s {operation}"
+                return [ClientRequest(worker, id, command, label, operation) for id in find_node_ids(node)]
         return ()
 
 
@@ -139,8 +128,8 @@ def find_node_ids(text: str) -> Sequence[int]:
 
 
 def is_request(line: str) -> bool:
-    """Return whether a scenario command sends a new request of a client, worker or operator."""
-    return bool(_RequestParser().parse(line))
+    """Return whether a scenario command sends a new request of a client or an operator."""
+    return any(not request.is_from_worker for request in _RequestParser().parse(line))
 
 
 def is_about_jobs(lines: Sequence[str]) -> bool:
@@ -166,17 +155,20 @@ def find_client_requests(last_step: HistoryStep, upcoming_lines: Iterable[str] =
                 is_quiet, shown = command == "quiet", find_node_ids(arguments)
                 continue
             if command == "crash":
-                _mark_crashed_worker(requests, arguments.strip(), step)
+                for name in arguments.split():
+                    _mark_crashed_worker(requests, name, step)
             for request in parser.parse(line):
                 counts[request.node, request.label] += 1
                 number = counts[request.node, request.label]
                 requests[request.node, request.label, number] = replace(request, number=number, last_step=step)
+            if not is_quiet and not shown:
+                continue
             for key, request in requests.items():
-                if request.is_observed and (is_quiet or (shown and request.node not in shown)):
+                if request.is_observed and (is_quiet or request.node not in shown):
                     requests[key] = replace(request, is_observed=False)
         for response in step.responses:
             key = response.node, response.label, response.number
-            if key in requests:  # A transfer and an operator's change of the queue have no cards.
+            if key in requests:  # Renewals, transfers and an operator's changes of the queue are not listed.
                 requests[key] = replace(requests[key], response=response, last_step=step)
     return [*requests.values(), *(request for line in upcoming_lines for request in parser.parse(line))]
 

@@ -102,7 +102,7 @@ class LessonWindowBase(MainWindow, ABC):
         return lines
 
     def describe_requests_and_jobs(self) -> Sequence[str]:
-        """Return the cards of clients and workers, and those of the queue if it is shown, as lines of text."""
+        """Return the cards of clients, and those of the queue if it is shown, as lines of text."""
         context = self._make_render_context(self.panels.boxes.get("queue", Box(0, 0, *self.surface.size)))
         lines = [card.text for card in request_cards.list_cards(context)]
         if "queue" in self.panels.boxes:

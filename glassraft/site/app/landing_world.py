@@ -40,7 +40,9 @@ JOB_DURATION_S: Final = 20.0
 RESPONSE_WAIT_S: Final = 30.0
 """Seconds for which a request waits at one node: for slow replication, or for a job to claim."""
 
+WORKER_NAME: Final = "w1"
 LEASE_MS: Final = 60_000
+"""Longer than any job, so that no renewals move through the picture."""
 JOBS_PER_CLAIM: Final = 10
 
 
@@ -52,6 +54,8 @@ class LandingWorld(RandomWorld):
         self.is_fault_free = False  # Otherwise the checks expect progress, even without a majority.
         self.pending_submissions = 0
         self._known_nodes = self.make_client_node_list()
+        # The worker is drawn from the first picture on, so that the first job does not move the nodes.
+        self.nodes[1].record_event("worker", worker=WORKER_NAME, kind="start")
         self._claim_jobs()
 
     def kill_node(self, node: Node) -> None:
@@ -83,7 +87,7 @@ class LandingWorld(RandomWorld):
     # The worker. Unlike the simulator's own, it never fails, releases or abandons a job.
 
     def _claim_jobs(self) -> None:
-        arguments = commands.check_claim_jobs_command("w1", [DEFAULT_QUEUE], JOBS_PER_CLAIM, LEASE_MS)
+        arguments = commands.check_claim_jobs_command(WORKER_NAME, [DEFAULT_QUEUE], JOBS_PER_CLAIM, LEASE_MS)
         _, make_command = Session(self.client_random).make_numbered_request_factory("Take", arguments)
 
         def make_request(node: Node, completion: RequestResultCallback) -> JobClaimRequest:

@@ -1,4 +1,4 @@
-"""The cards of clients and workers in the cluster panel, each with a line on which its request and response travel."""
+"""The cards of clients and operators in the cluster panel, and the lines on which requests and responses travel."""
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
@@ -53,7 +53,7 @@ class ReplayedRequest(Statement):
 
 
 class Card(NamedTuple):
-    """A client's or worker's latest request."""
+    """A client's latest request."""
 
     request: ClientRequest | ReplayedRequest
     progress_text: str | None = None
@@ -66,8 +66,6 @@ class Card(NamedTuple):
     def text(self) -> str:
         """All the words of the card, on one line."""
         request = self.request
-        if isinstance(request, ClientRequest) and request.has_client_crashed:
-            return request.text
         return f"{request.client} → n{request.node}: {request.description} · {self.progress_text or request.text}"
 
 
@@ -127,15 +125,14 @@ def _animate_response(request: ClientRequest | ReplayedRequest, age_s: float) ->
 def _find_scripted_cards(context: RenderContext) -> Iterator[Card]:
     """Yield each client's latest request if it is recent or still has no response, oldest first.
 
-    In a lesson, an earlier request takes the card in the step that brings its response, and a claim stays for as long
-    as its worker runs the job.
+    In a lesson, an earlier request takes the card in the step that brings its response.
     """
     step, runner, view = context.playground_step, context.lesson_runner, context.view
     assert step is not None
     is_before_step = runner is not None and runner.can_learner_still_answer and context.shows_latest_state
     upcoming = runner.current_step.lines if runner and is_before_step else view.travelling_commands
     latest: dict[str, ClientRequest] = {}
-    requests = find_client_requests(step, upcoming)
+    requests = [each for each in find_client_requests(step, upcoming) if not each.is_from_worker]
     if runner is not None:
         requests = sorted(requests, key=lambda each: (each.last_step is None, each.last_step is step))
     for request in requests:
@@ -155,7 +152,7 @@ def _find_scripted_cards(context: RenderContext) -> Iterator[Card]:
         elif not request.response and (request.is_observed or request.last_step is step):
             is_over = context.shows_latest_state  # Otherwise the response may still come in this step.
             yield Card(request, None if is_over else "…")
-        elif request.last_step is step or (runner is not None and request.is_running_claim):
+        elif request.last_step is step:
             yield Card(request)
 
 
@@ -164,9 +161,6 @@ def _draw_card(
 ) -> Iterator[Shape]:
     request = card.request
     theme, key = context.theme, f"client {request.client}"
-    if isinstance(request, ClientRequest) and request.has_client_crashed:
-        yield from _draw_crashed_worker(context, key, request, Box(left, top, left + width, top + 10 + LINE_HEIGHT))
-        return
     parts = [f"{request.client} → n{request.node}", request.description]
     status = card.progress_text or request.text
     if layout.is_narrow and not card.progress_text and request.outcome:
@@ -188,12 +182,3 @@ def _draw_card(
     if card.position is not None:
         x, y = find_point_on_route(route, card.position, layout.timer_arc_radius)
         yield Circle(f"{key} message", x, y, 8, theme.ink, layer=ZOrder.MASKS)
-
-
-def _draw_crashed_worker(context: RenderContext, key: str, request: ClientRequest, box: Box) -> Iterator[Shape]:
-    """Draw a card without a line, because the worker no longer calls any node."""
-    theme = context.theme
-    x = box.x0 + 8
-    y = (box.y0 + box.y1) / 2
-    yield Rect(key, *box, theme.warning, theme.warning, 1, 5, theme.panel)
-    yield Text(f"{key} text 0", x, y, request.text, theme.panel, "strong", max_width=box.width - 16, layer=ZOrder.TEXT)

@@ -10,7 +10,7 @@ from typing import Final, NamedTuple
 
 from glassraft.gui.drawing.layout import Box
 from glassraft.gui.drawing.shapes import ClickableArea, DisplayList, Line, Rect, Shape, Text, ZOrder
-from glassraft.gui.drawing.theme import blend_colours
+from glassraft.gui.drawing.theme import Theme, blend_colours
 from glassraft.gui.drawing.worker_layout import StripStyle, WorkerStrip, layout_tiles
 from glassraft.gui.model.workers import Ending, Lease, Worker
 from glassraft.gui.narration import worker_text
@@ -67,6 +67,12 @@ def draw(context: RenderContext, strip: WorkerStrip, placed: PlacedWorkers) -> D
         shapes += draw_button(context.theme, str(target[0]), label, box, background="", is_hovered=is_hovered)
         areas.append(ClickableArea(target, box))
     return DisplayList(tuple(shapes), tuple(areas))
+
+
+def draw_living_frame(theme: Theme, key: str, box: Box, *, has_jobs: bool, is_hovered: bool = False) -> Rect:
+    """Draw the empty tile of a worker that is not dead."""
+    outline = theme.ink if is_hovered else theme.timer if has_jobs else theme.dead_outline
+    return Rect(key, *box, blend_colours(theme.highlight, theme.panel, 0.45), outline, 1, 5, layer=ZOrder.MASKS)
 
 
 def hover_hint(context: RenderContext) -> str:
@@ -149,11 +155,10 @@ class _TilePainter:
             outline = theme.muted if is_hovered else theme.dead_outline
             yield Line(f"{key} dots", corners, outline, 2, (2, 3), ZOrder.NODES)
             return
-        fill = blend_colours(theme.highlight, theme.panel, 0.45)
-        outline = theme.ink if is_hovered else theme.timer if self._worker.leases_by_job else theme.dead_outline
-        yield Rect(key, *box, fill, outline, 1, 5, layer=ZOrder.MASKS)
+        frame = draw_living_frame(theme, key, box, has_jobs=bool(self._worker.leases_by_job), is_hovered=is_hovered)
+        yield frame
         if self._worker.state == "paused":
-            yield from self._draw_hatching(blend_colours(theme.muted, fill, 0.3))
+            yield from self._draw_hatching(blend_colours(theme.muted, frame.fill, 0.3))
 
     def _draw_hatching(self, colour: str) -> Iterator[Shape]:
         """Hatch only the line with the name, so that the jobs stay legible."""
@@ -171,6 +176,8 @@ class _TilePainter:
             can_click=_can_click(context, worker),
             is_frozen=not context.model.workers.clock.is_running and not self._is_wide,  # A wide bar says so itself.
         )
+        if context.playground_step is not None and context.shows_latest_state and not context.is_simulation_running:
+            states = worker_text.word_fruitless_claim(context.playground_step, worker) or states
         states = [context.word_hint(each) for each in states]
         name = worker.short_name
         has_title = len(name) <= 3 and self._right - self._left >= context.measure("worker w10 starting", self._font)

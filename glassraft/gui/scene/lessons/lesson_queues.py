@@ -24,7 +24,7 @@ from glassraft.gui.drawing.shapes import (
 )
 from glassraft.gui.drawing.theme import blend_colours
 from glassraft.gui.scene import glyphs
-from glassraft.gui.scene.cluster_diagram import partition_sides
+from glassraft.gui.scene.cluster_diagram import partition_sides, worker_tiles
 from glassraft.gui.scene.lessons.lesson_queue_facts import Caller, QueueCopy, QueuedJob, RunCount, find_queue_picture
 from glassraft.gui.scene.render_context import RenderContext
 from glassraft.learning import ui_strings
@@ -216,31 +216,52 @@ class _Painter:
     # Workers, clients and the outcome
 
     def _draw_caller(self, caller: Caller, box: Box) -> Iterator[Shape]:
-        """Draw a worker or a client as a person. A worker's box is filled while it runs a job."""
-        theme = self._theme
         key = f"caller {caller.name} {caller.node}"
         has_job = caller.activity in ("running", "done")
-        colour = self._choose_run_colour(caller.jobs) if has_job else theme.muted
-        fill, ink = (colour, theme.panel) if caller.activity == "running" else (theme.panel, colour)
-        if has_job:
-            yield Rect(key, *box, fill, colour, 2, 10, theme.panel, ZOrder.MASKS)
-        x = (box.x0 + box.x1) / 2
-        y = self._y(CALLER_ROW[0] + 19)
-        yield Circle(f"{key} head", x, y - 7 * self._scale, 7 * self._scale, ink, background=fill)
-        yield self._draw_symbol(f"{key} body", (x, y), SHOULDERS_VERTICES, 13, ink)
-        if sign := {"unanswered": HOURGLASS_VERTICES, "done": glyphs.CHECK_MARK_VERTICES}.get(caller.activity):
-            yield self._draw_symbol(f"{key} sign", (x + 28 * self._scale, y), sign, 11, ink)
-        width = box.width + 2 * MARGIN * self._scale
-        role = caller.describe_role(self._translate)
-        yield Text(f"{key} role", x, self._y(CALLER_ROW[1] - 26), role, ink, self._fonts.name, "center", width)
-        doing = caller.describe_activity(self._translate)
-        yield Text(f"{key} activity", x, self._y(CALLER_ROW[1] - 11), doing, ink, self._fonts.label, "center", width)
+        colour = self._choose_run_colour(caller.jobs) if has_job else self._theme.muted
+        if caller.activity == "submitting":
+            yield from self._draw_client(key, caller, box)
+        else:
+            yield from self._draw_worker(key, caller, box, colour)
         if caller.node in self._server_boxes:
             server = self._server_boxes[caller.node]
             at_server = ((server.x0 + server.x1) / 2, server.y1 + 2)
-            at_caller = (x, box.y0 - 2)
+            at_caller = ((box.x0 + box.x1) / 2, box.y0 - 2)
             start, end = (at_server, at_caller) if caller.activity == "running" else (at_caller, at_server)
             yield from self._draw_arrow(f"{key} arrow", start, end, colour, carries_jobs=bool(caller.jobs))
+
+    def _draw_client(self, key: str, client: Caller, box: Box) -> Iterator[Shape]:
+        ink = self._theme.muted
+        x = (box.x0 + box.x1) / 2
+        y = self._y(CALLER_ROW[0] + 19)
+        yield Circle(f"{key} head", x, y - 7 * self._scale, 7 * self._scale, ink, background=self._theme.panel)
+        yield self._draw_symbol(f"{key} body", (x, y), SHOULDERS_VERTICES, 13, ink)
+        width = box.width + 2 * MARGIN * self._scale
+        role = client.describe_role(self._translate)
+        yield Text(f"{key} role", x, self._y(CALLER_ROW[1] - 26), role, ink, self._fonts.name, "center", width)
+        doing = client.describe_activity(self._translate)
+        yield Text(f"{key} activity", x, self._y(CALLER_ROW[1] - 11), doing, ink, self._fonts.label, "center", width)
+
+    def _draw_worker(self, key: str, worker: Caller, box: Box, colour: str) -> Iterator[Shape]:
+        """Draw the usual tile, but with the jobs that the worker received. The servers may disagree about leases."""
+        theme = self._theme
+        is_running = worker.activity == "running"
+        padding = 4 * self._scale
+        left = box.x0 + 2 * padding
+        yield worker_tiles.draw_living_frame(theme, f"{key} tile", box, has_jobs=is_running)
+        y = self._y(CALLER_ROW[0] + 17)
+        role = worker.describe_role(self._translate)
+        yield Text(f"{key} role", left, y, role, theme.ink, self._fonts.name, max_width=box.x1 - left)
+        if sign := {"unanswered": HOURGLASS_VERTICES, "done": glyphs.CHECK_MARK_VERTICES}.get(worker.activity):
+            yield self._draw_symbol(f"{key} sign", (box.x1 - 3 * padding, y), sign, 6, colour)
+        row = Box(box.x0 + padding, self._y(CALLER_ROW[0] + 34), box.x1 - padding, box.y1 - padding)
+        if is_running:
+            yield Rect(key, *row, colour, radius=4, layer=ZOrder.NODES)
+        doing = worker.describe_activity(self._translate)
+        ink = theme.panel if is_running else colour
+        yield Text(
+            f"{key} activity", left, (row.y0 + row.y1) / 2, doing, ink, self._fonts.label, max_width=box.x1 - left
+        )
 
     def _draw_arrow(self, key: str, start: Point, end: Point, colour: str, *, carries_jobs: bool) -> Iterator[Shape]:
         angle = math.atan2(end[1] - start[1], end[0] - start[0])
