@@ -179,9 +179,9 @@ class EventRecorder:
 
         They share one event, which is cheaper than an event per entry.
         """
-        self.counters.finished_jobs.update(
-            state for outcome in outcomes for _, _, state in outcome.transitions if state in FINISHED_STATES
-        )
+        finished = [state for each in outcomes for _, _, state in each.transitions if state in FINISHED_STATES]
+        for state in set(finished):  # `Counter.update` is slower for a single job.
+            self.counters.finished_jobs[state] += finished.count(state)
         jobs = ",".join(_encode_job_transitions(outcomes))
         causes = ",".join(_encode_causes(entries, outcomes))
         attempts = ",".join(_encode_later_attempts(outcomes))
@@ -247,23 +247,37 @@ def _encode_later_attempts(outcomes: Sequence[EntryApplyResult]) -> list[str]:
 
 def _encode_leases(entries: Sequence[Entry], outcomes: Sequence[EntryApplyResult]) -> str:
     """Return the optional fields about leases as a JSON fragment. Neighbouring jobs with the same lease share a row."""
-    if not any(outcome.has_leases for outcome in outcomes):
-        return ""
-    claims, renewals = [], []
+    has_leases = False
+    claims: list[str] = []
+    renewals: list[str] = []
     for entry, outcome in zip(entries, outcomes, strict=True):
-        now_ms = outcome.lease_clock_ms
-        for until_ms, equal_ends in groupby(outcome.claimed_until_ms):
-            claims.append(f"[{entry.index},{len(list(equal_ends))},{until_ms},{until_ms - now_ms}]")
-        for (worker, token, until_ms), group in groupby(outcome.renewals, itemgetter(0, 1, 2)):
-            lease = f"{encode_basestring_ascii(worker or '')},{token},{until_ms},{until_ms - now_ms}"
-            jobs = '","'.join([ids.format_job_id(job) for *_, job in group])
-            renewals.append(f'[{entry.index},{lease},["{jobs}"]]')
-    fragment = f',"lease_clock_ms":{outcomes[-1].lease_clock_ms}'
+        has_leases |= outcome.has_leases
+        if outcome.claimed_until_ms:
+            claims += _encode_claims(entry.index, outcome)
+        if outcome.renewals:
+            renewals += _encode_renewals(entry.index, outcome)
+    fragment = f',"lease_clock_ms":{outcomes[-1].lease_clock_ms}' if has_leases else ""
     if claims:
         fragment += f',"claims":[{",".join(claims)}]'
     if renewals:
         fragment += f',"renewals":[{",".join(renewals)}]'
     return fragment
+
+
+def _encode_claims(index: int, outcome: EntryApplyResult) -> list[str]:
+    return [
+        f"[{index},{len(list(equal_ends))},{until_ms},{until_ms - outcome.lease_clock_ms}]"
+        for until_ms, equal_ends in groupby(outcome.claimed_until_ms)
+    ]
+
+
+def _encode_renewals(index: int, outcome: EntryApplyResult) -> list[str]:
+    fragments = []
+    for (worker, token, until_ms), group in groupby(outcome.renewals, itemgetter(0, 1, 2)):
+        lease = f"{encode_basestring_ascii(worker or '')},{token},{until_ms},{until_ms - outcome.lease_clock_ms}"
+        jobs = '","'.join([ids.format_job_id(job) for *_, job in group])
+        fragments.append(f'[{index},{lease},["{jobs}"]]')
+    return fragments
 
 
 def _summarise_log_entries(entries: Sequence[Entry]) -> list[list[Any]]:

@@ -13,7 +13,7 @@ import sqlite3
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from glassraft.errors import GlassraftError
 from glassraft.explanation_types import Answer
@@ -67,8 +67,7 @@ class OutOfOrderEntry(GlassraftError):
     """A log entry was applied out of order. This is a bug, and the node must stop."""
 
 
-@dataclass(frozen=True, slots=True)
-class EntryApplyResult:
+class EntryApplyResult(NamedTuple):
     """The result of applying a log entry: the response or rejection for its proposer, and its side effects.
 
     The docstring of each operation describes its response. `transitions` lists (job ID, old state, new state) in
