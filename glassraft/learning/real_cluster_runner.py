@@ -12,7 +12,7 @@ import time
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import ExitStack, closing, suppress
 from itertools import combinations, pairwise, product
-from typing import Final
+from typing import Final, Literal
 
 from glassraft.client.client import JobQueue
 from glassraft.config import Config
@@ -53,6 +53,8 @@ ELECTION_DELAY_REPORT_THRESHOLD_S: Final = 0.5
 JOB_LEASE_S: Final = 2.0
 MAX_JOB_ATTEMPTS: Final = 3
 
+WorkerStates = Mapping[str, Literal["running", "killed"]]
+
 
 class LessonCommandExecutor:
     """Executes a lesson's script commands on a local cluster of real processes, acting as clients and workers too."""
@@ -72,6 +74,8 @@ class LessonCommandExecutor:
         self._leader = wait_for_leader(self.config, WAIT_FOR_LEADER_TIMEOUT_S)
         self._old_leader = 0
         self._claimed_jobs: dict[str, tuple[str, int]] = {}
+        self.worker_states: WorkerStates = {}
+        """The workers that the lesson plays. The mapping is replaced as a whole, because the window reads it."""
         for line in setup_lines[1:]:
             self.run_command(line)
 
@@ -95,6 +99,8 @@ class LessonCommandExecutor:
             "submit_many": self._submit_many_jobs,
             "compare": self._compare_applied_indexes,
             "find": self._report_job_state,
+            "workers": self._start_workers,
+            "crash": self._crash_worker,
             "take": self._claim_job,
             "complete": self._complete_job,
             "wait": self._sleep_for_seconds,
@@ -235,7 +241,18 @@ class LessonCommandExecutor:
         found = self._queue.list(task=task)["jobs"]
         return [f"{task} is {found[0]['state']}" if found else f"{task} is gone"]
 
+    def _start_workers(self, *workers: str) -> Sequence[str]:
+        self.worker_states = {**self.worker_states, **dict.fromkeys(workers, "running")}
+        return []
+
+    def _crash_worker(self, worker: str) -> Sequence[str]:
+        """Make a worker forget its job. The queue notices nothing until the lease expires."""
+        self._claimed_jobs.pop(worker, None)
+        self.worker_states = {**self.worker_states, worker: "killed"}
+        return []
+
     def _claim_job(self, worker: str) -> Sequence[str]:
+        self._start_workers(worker)
         jobs = self._queue.take(worker, lease=JOB_LEASE_S, wait=2 * JOB_LEASE_S)
         if not jobs:
             return [f"{worker} gets nothing"]
@@ -285,6 +302,10 @@ class RealClusterLessonRunner(LessonRunner):
         self.error = ""
         """Error message of the last step if it failed, otherwise empty."""
         self.has_learner_interfered = False
+
+    @property
+    def worker_states(self) -> WorkerStates:
+        return self._cluster.worker_states
 
     @property
     def is_step_result_final(self) -> bool:

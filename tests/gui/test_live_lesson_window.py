@@ -35,7 +35,7 @@ def cluster(source):
         source.script.elect(1, 2, 3)
         return ["another leads"]
 
-    return Mock(run_command=Mock(side_effect=run_command))
+    return Mock(run_command=Mock(side_effect=run_command), worker_states={})
 
 
 @pytest.fixture
@@ -146,3 +146,9 @@ def test_step_that_fails_after_an_interference_does_not_block_the_lesson(driver,
 @pytest.mark.parametrize(("driver", "has_queue"), [(3, False), (18, True), (19, True)], indirect=["driver"])
 def test_queue_is_shown_if_the_lesson_has_workers(driver, has_queue):
     assert ("queue" in driver.window.panels.boxes) == has_queue
+
+
+@pytest.mark.parametrize("driver", [19], indirect=True)
+def test_workers_of_the_lesson_are_drawn_before_they_claim_a_job(driver, cluster):
+    cluster.worker_states = {"w1": "killed", "w2": "running"}
+    driver.wait_until(lambda: {"worker w1", "killed", "worker w2"} <= {*panel_texts(driver, "cluster")})
