@@ -312,10 +312,11 @@ def test_leader_that_steps_down_in_its_own_term_ends_the_delay() -> None:
 
 
 def test_leader_that_is_elected_again_within_one_iteration_ends_the_delay() -> None:
+    """Its own vote counts only once it is stored, so both other votes are needed for the role to seem unchanged."""
     leader = Leader(3)
     leader.click()
     term = leader.server.current_term
-    messages = TimeoutNow(2, 1, term + 1), RequestVoteReply(2, 1, term + 2, True)
+    messages = TimeoutNow(2, 1, term + 1), *(RequestVoteReply(voter, 1, term + 2, True) for voter in (2, 3))
     leader.run_once(*map(leader.incoming, messages))
     assert (leader.server.role, leader.server.current_term) == ("leader", term + 2)
     assert leader.endings() == ["deposed"]
