@@ -12,6 +12,7 @@ from glassraft.gui.export import svg
 from glassraft.gui.playback.playground_state import PlaygroundDisplayState
 from glassraft.gui.scene import RenderContext, header
 from glassraft.gui.scene.cluster_diagram import cluster_panel, undelivered_messages
+from glassraft.gui.scene.cluster_diagram.panel_layout import find_node_ring
 from glassraft.gui.scene.render_context import WindowCapabilities
 from glassraft.gui.view_state import ClickTarget, ViewState
 from glassraft.playground.playground import Playground
@@ -64,7 +65,7 @@ def test_click_on_a_held_message_selects_it_on_a_crowded_link(
             model, ViewState(), LIGHT_THEME, measure, box.width, box.height, playground_step=playground.current
         )
     display_list = cluster_panel.draw(context)
-    ring = layout.layout_node_ring(box.width, box.height, model.node_ids)
+    ring = find_node_ring(context)
     topmost = {(x, y): index for index, _, x, y in undelivered_messages.position_messages(context, ring)}
     assert len(topmost) > 10
     for (x, y), index in topmost.items():

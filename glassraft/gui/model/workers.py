@@ -301,13 +301,16 @@ class Workers(Tracker):
         renewed_by_worker: dict[str, list[LeaseGrant]] = {}
         for grant in grants:
             job, name, token, index, until_ms, length_ms = grant
+            is_cancellation = (job, index) in cancellations
             if (owner := self._owners.get(job)) is None:
                 short_name = shorten_job_id(job, context.node)
                 self._add_lease(Lease(job, short_name, name, token, until_ms, length_ms, context.at))
+            elif is_cancellation:  # It may shorten the lease, whose bar must not refill.
+                owner.leases_by_job[job] = owner.leases_by_job[job]._replace(until_ms=until_ms)
             else:
                 lease = owner.leases_by_job[job]
                 owner.leases_by_job[job] = lease._replace(until_ms=until_ms, length_ms=length_ms, renewed_at=context.at)
-            if index != token and (job, index) not in cancellations:
+            if index != token and not is_cancellation:
                 renewed_by_worker.setdefault(name, []).append(grant)
         for name, renewed in renewed_by_worker.items():
             self._record_call(name, "renewal", renewed, context)
