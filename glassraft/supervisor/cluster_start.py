@@ -6,7 +6,7 @@ from collections.abc import Collection, Sequence
 from concurrent.futures import ThreadPoolExecutor
 
 from glassraft.supervisor.console_status_output import ClusterStatusPrinter
-from glassraft.supervisor.leader_discovery import LeaderWatch
+from glassraft.supervisor.leader_discovery import LeaderWatch, VoterPollResult
 from glassraft.supervisor.node_code_check import is_node_code_loadable
 from glassraft.supervisor.supervisor import Supervisor
 
@@ -16,11 +16,14 @@ START_TIMEOUT_S = 60.0
 FAILED_BOOTSTRAP_TIMEOUT_S = 3.0
 """Seconds to wait for the other nodes of a new cluster once one has exited. Some may have finished the handshake."""
 
+FIRST_LEADER_TIMEOUT_S = 2.0
+"""Seconds for which the workers wait for the first leader. On a small host, their start would slow down its votes."""
+
 STATUS_POLL_INTERVAL_S = 0.05
 
 
 class ClusterStart:
-    """Starts the nodes and, once a majority of the voters serves, the workers and the reports about the leader.
+    """Starts the nodes, the reports about the leader once a majority of the voters serves, and then the workers.
 
     No node starts before `begin` is called. Call `close` before the processes are stopped.
     """
@@ -28,9 +31,11 @@ class ClusterStart:
     def __init__(self, supervisor: Supervisor, reporter: ClusterStatusPrinter, voters: Sequence[int]) -> None:
         self._supervisor, self._reporter, self._voters = supervisor, reporter, voters
         self._may_begin, self._is_cancelled = threading.Event(), threading.Event()
+        self._may_start_workers = threading.Event()
         self._leader_watch: LeaderWatch | None = None
         self._thread = ThreadPoolExecutor(max_workers=1, thread_name_prefix="start")
         self._outcome = self._thread.submit(self._start_processes)
+        self._workers_outcome = self._thread.submit(self._start_workers)
 
     def begin(self) -> None:
         self._may_begin.set()
@@ -44,6 +49,8 @@ class ClusterStart:
         """Whether the cluster could not start. The reason has been printed, or `close` raises it."""
         if not self.is_over:
             return False
+        if self._workers_outcome.done() and self._workers_outcome.exception() is not None:
+            return True
         return self._outcome.exception() is not None or not self._outcome.result()
 
     def find_starting_nodes(self) -> Collection[int]:
@@ -57,10 +64,12 @@ class ClusterStart:
         """Start nothing more, and end the reports. Raise `SupervisorError` if a process could not be spawned."""
         self._is_cancelled.set()
         self._may_begin.set()
+        self._may_start_workers.set()
         self._thread.shutdown()
         if self._leader_watch is not None:
             self._leader_watch.close()
         self._outcome.result()
+        self._workers_outcome.result()
 
     def _start_processes(self) -> bool:
         """Return False if the start has failed. A cancelled start has not."""
@@ -80,11 +89,19 @@ class ClusterStart:
         if len(set(serving) & set(self._voters)) <= len(self._voters) // 2:
             reporter.report_too_few_nodes(serving, with_files, self._voters)
             return False
-        self._leader_watch = LeaderWatch(
-            supervisor.config, reporter.report_leader_change, reporter.report_health_warning
-        )
-        supervisor.workers.start_all()
+        self._leader_watch = LeaderWatch(supervisor.config, self._handle_leader_change, reporter.report_health_warning)
         return True
+
+    def _handle_leader_change(self, poll: VoterPollResult) -> None:
+        self._may_start_workers.set()
+        self._reporter.report_leader_change(poll)
+
+    def _start_workers(self) -> None:
+        if self._leader_watch is None:  # The start has failed or was cancelled.
+            return
+        self._may_start_workers.wait(FIRST_LEADER_TIMEOUT_S)
+        if not self._is_cancelled.is_set():
+            self._supervisor.workers.start_all()
 
     def _wait_for_nodes(self, *, is_new: bool) -> None:
         supervisor = self._supervisor

@@ -7,12 +7,13 @@ import subprocess
 import sys
 from collections.abc import Iterator
 from dataclasses import replace
+from types import SimpleNamespace
 
 import pytest
 
 from glassraft.config import Config, WorkerSettings
 from glassraft.config.model import MAX_LOCAL_WORKERS
-from glassraft.supervisor import Supervisor, SupervisorError
+from glassraft.supervisor import Supervisor, SupervisorError, process_tree
 from tests.cluster.cluster_process import is_running
 from tests.supervisor.fake_nodes import MakeSupervisor
 from tests.support.live_cluster import eventually
@@ -175,3 +176,9 @@ def test_paused_worker_and_its_job_process_die_with_a_killed_launcher() -> None:
     assert launcher.returncode == -signal.SIGKILL
     worker, job = map(int, launcher.stdout.split())
     eventually(lambda: not is_running(worker) and not is_running(job))
+
+
+@on_posix
+def test_ps_lists_a_process_with_its_parent_and_group(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(process_tree, "sys", SimpleNamespace(platform="darwin"))
+    assert (os.getpid(), os.getppid(), os.getpgrp()) in process_tree._list_processes()
