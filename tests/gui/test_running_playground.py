@@ -279,3 +279,24 @@ def test_kill_while_replies_are_being_counted_reports_the_commit(
     driver.wait_until(lambda: 2 in driver.window.model.node(leader).match_index.values())
     driver.click("cluster", ("node", leader))
     driver.wait_until(lambda: "entry 2 (submit) was already committed" in " ".join(panel_texts(driver, "cluster")))
+
+
+@pytest.mark.lengthy
+def test_clicks_show_a_double_payment_and_a_fenced_worker(driver: PlaygroundDriver) -> None:
+    def wait_for_text(text: str) -> None:
+        driver.wait_until(lambda: any(text in each for each in panel_texts(driver, "cluster")), 60)
+
+    def choose(panel: str, target: tuple[str, ...], button: str, label: str) -> None:
+        driver.click(panel, target, button)
+        driver.choose_menu_item(next(each for each in driver.wait_for_menu() if each.startswith(label)))
+
+    show_simple_view(driver)
+    driver.click("time", ("speed", 3))
+    choose("header", ("sample jobs",), "left", "Submit a payment")
+    wait_for_text("paid once")
+    choose("cluster", ("worker", "w1"), "right", "Pause")
+    wait_for_text("paid twice")
+    choose("cluster", ("worker", "w1"), "right", "Resume")
+    wait_for_text("rejected")
+    driver.click("cluster", ("worker", "w2"))
+    wait_for_text("paid 3 times")
