@@ -28,7 +28,7 @@ from glassraft.site.app.surface import CSS_FONTS
 from glassraft.site.build_cache import Files
 from glassraft.util.entry_script_paths import SCRIPTS_DIR
 
-SIZES_BY_NAME: Final = {"first-picture": (1216, 484), "first-picture-narrow": (358, 976)}
+SIZES_BY_NAME: Final = {"first-picture": (1216, 516), "first-picture-narrow": (358, 976)}
 """The usual sizes of the landing page's surface, on a desktop and on a phone."""
 LESSON_SIZES_BY_SUFFIX: Final = {"": (1366, 724), "-narrow": (390, 600)}
 """The usual sizes of a lesson's surface, on a laptop and on a phone."""

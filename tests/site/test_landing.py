@@ -15,6 +15,7 @@ from glassraft.site.app import landing_window
 from glassraft.site.app.landing_cluster import MAX_PENDING_SUBMISSIONS, MAX_STEP_S, SelfRunningCluster
 from glassraft.site.app.landing_window import LandingWindow
 from glassraft.site.app.landing_world import JOB_DURATION_S
+from glassraft.site.first_picture import SIZES_BY_NAME
 from tests.site.visitor import Visitor, visit
 
 
@@ -241,3 +242,12 @@ def test_action_ends_the_banner_about_an_earlier_action():
         landing.run_for(1)
         assert "The picture was behind" not in landing.read()
         assert view.skipped_events is None
+
+
+def test_worker_is_drawn_from_the_start_and_leaves_the_legend_its_place():
+    with open_landing() as landing:
+        width, height = SIZES_BY_NAME["first-picture"]
+        landing.visitor.page.send("resize", width=width, height=height)
+        landing.run_for(0.5)
+        shapes = landing.window.panels.display_lists["cluster"].shapes
+        assert {"worker w1", "election timer"} <= {each.text for each in shapes if isinstance(each, Text)}
