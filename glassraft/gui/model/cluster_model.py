@@ -51,6 +51,7 @@ from glassraft.gui.model.submissions import SubmissionLog
 from glassraft.gui.model.term_colours import TermColours
 from glassraft.gui.model.tracker import EventContext, Handlers, Tracker, after_replay, before_replay, find_handlers
 from glassraft.gui.model.user_requests import MAX_RETAINED_REQUESTS, UserRequest
+from glassraft.gui.model.worker_changes import WorkerChanges
 from glassraft.gui.model.workers import Workers
 from glassraft.gui.statements.fault_statements import ConnectionChanged, DamageInjected, ProcessEnded
 from glassraft.narration.history_position import HISTORY_START_POSITION
@@ -121,6 +122,7 @@ class ClusterModel(Tracker):
         self.traffic = MessageAnimator()
         self.metrics = ClusterMetrics()
         self.workers = Workers()
+        self.worker_changes = WorkerChanges()
         self.rule_usage = RuleUsage()
         self.sentences: deque[EventSentence] = deque(maxlen=MAX_EVENT_DESCRIPTIONS)
         self.statuses: dict[int, NodeConnectionStatus] = {}
@@ -466,6 +468,7 @@ class ClusterModel(Tracker):
             self._apply_node_connection_status(item)
         elif isinstance(item, WorkerStatus):
             self.workers.record_status(item)
+            self.worker_changes.record_state(item.name, at, self)
             self.version += 1
         elif isinstance(item, JobQueueOverview):
             self.metrics.record_queue_overview(item)
@@ -515,6 +518,7 @@ class ClusterModel(Tracker):
             self.metrics,
             self.workers.clock,
             self.workers,
+            self.worker_changes,
             self.submissions,
             self._submission_history,
             self.term_colours,

@@ -1,11 +1,11 @@
-"""The jobs that each recent log entry submitted, claimed or ended, for the entry's label."""
+"""The jobs that each recent log entry submitted, claimed or ended, or whose leases it expired, for its label."""
 
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from typing import Final, NamedTuple
 
 from glassraft.events import ReplayedNode
-from glassraft.events.job_changes import JobChange
+from glassraft.events.job_changes import LEASE_EXPIRY_CAUSES, JobChange
 from glassraft.gui.model.job_catalog import discard_oldest
 from glassraft.jobqueue.states import TRANSITIONS
 from glassraft.narration.node_and_job_wording import shorten_job_id
@@ -62,6 +62,17 @@ def record_entry_jobs(
         jobs = jobs_by_index[index]
         first = (jobs[0], shorten_job_id(jobs[0], node)) if jobs else ()
         known[index, node.term_at(index)] = EntryJobs(len(jobs), *first)
+    discard_oldest(known, MAX_REMEMBERED_ENTRIES)
+
+
+def record_expired_jobs(known: JobsByEntry, node: ReplayedNode, changes: Sequence[JobChange]) -> None:
+    """Add the entries that expired leases to `known`. Unlike `lease_expired` events, older releases record changes."""
+    jobs_by_index: defaultdict[int, list[str]] = defaultdict(list)
+    for change in changes:
+        if change.cause in LEASE_EXPIRY_CAUSES and change.log_index is not None:
+            jobs_by_index[change.log_index].append(change.job)
+    for index, jobs in jobs_by_index.items():
+        known[index, node.term_at(index)] = EntryJobs(len(jobs), jobs[0], shorten_job_id(jobs[0], node))
     discard_oldest(known, MAX_REMEMBERED_ENTRIES)
 
 

@@ -12,7 +12,7 @@ from typing import Final
 from glassraft.events import EventRecord, EventsMissed, ReplayedNode, records
 from glassraft.events.job_changes import EntriesApplied
 from glassraft.gui.event_sources.base import JobQueueOverview
-from glassraft.gui.model.entry_jobs import JobsByEntry, find_unlabelled_entries, record_entry_jobs
+from glassraft.gui.model.entry_jobs import JobsByEntry, find_unlabelled_entries, record_entry_jobs, record_expired_jobs
 from glassraft.gui.model.job_catalog import Baseline, JobCatalog
 from glassraft.gui.model.job_counts import JobCounts
 from glassraft.gui.model.recent_jobs import RecentJob, RecentJobs
@@ -34,6 +34,8 @@ class ClusterMetrics(Tracker):
     """The highest log index that any node has applied."""
     catalog: JobCatalog = field(default_factory=JobCatalog)
     entry_jobs: JobsByEntry = field(default_factory=dict)
+    expired_jobs: JobsByEntry = field(default_factory=dict)
+    """The jobs whose leases each recent entry expired, whatever its command."""
     _baseline_index: int = _BEFORE_ANY_EVENT
     """The log index after which the events have reported every change."""
     _nodes_possibly_ahead: set[int] = field(default_factory=set)
@@ -165,6 +167,7 @@ class ClusterMetrics(Tracker):
         self.last_applied = applied.last
         self._counts.record_changes(applied, self._baseline)
         self._recent.record_changes(applied, ts, node, self._baseline)
+        record_expired_jobs(self.expired_jobs, node, applied.changes)
         submitted = sum(not change.before for change in applied.changes)
         finished = sum(change.after in FINISHED_STATES for change in applied.changes)
         if submitted or finished:

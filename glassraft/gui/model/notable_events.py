@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple, cast, get_args
 
 from glassraft.events import EventsMissed, records
 from glassraft.events.job_changes import find_expired_leases
+from glassraft.gui.model.attempt_facts import describe_rejection
 from glassraft.gui.model.link_changes import REPORT_SPREAD_S, LinkChanges, LinkLine
 from glassraft.gui.model.received_messages import ReceivedMessages
 from glassraft.gui.model.submission_history import condense, find_dispensable_lines
@@ -24,6 +25,7 @@ from glassraft.gui.statements.event_ranking import Importance, classify, rank_ev
 from glassraft.gui.statements.fault_statements import ConnectionChanged, ProcessEnded
 from glassraft.gui.statements.leader_change_statements import LeaderSteppedDown
 from glassraft.gui.statements.shared_lines import share_lines
+from glassraft.gui.statements.worker_statements import PastRejection, PastWorkerChange
 from glassraft.narration.election_records import BecameLeader
 from glassraft.narration.entry_statements import FollowerCatchesUp
 from glassraft.narration.history_position import HistoryPosition
@@ -79,6 +81,7 @@ class NotableEvents(Tracker):
         """The role of each voter that has denied a candidate since it last knew a leader, by kind of denial."""
         self._uncommitted_change: past.PastMembershipChange | None = None
         self._last_expiry_index = 0
+        self._last_rejection_index = 0
         self._link_changes = LinkChanges()
         self._catch_ups: dict[int, dict[int, past.PastLogRepair]] = {}
         """The repairs that share a line, by leader and follower."""
@@ -105,6 +108,9 @@ class NotableEvents(Tracker):
             del self._submissions[start + i]
         del self._submissions[:-MAX_RETAINED_EVENTS]
         self._cached_card = None
+
+    def add_worker_change(self, change: PastWorkerChange, model: "ClusterModel") -> None:
+        self._add(change, model.position, model)
 
     def withdraw_loss(self, entry: tuple[int, int]) -> None:
         """Remove the line about the loss of the submission with this index and term."""
@@ -269,6 +275,14 @@ class NotableEvents(Tracker):
                 name = shorten_job_id(jobs[-1], context.node)
                 expiry = past.PastLeaseExpiry(event.node, context.at, index, name, len(jobs))
                 self._add(expiry, context.model.position, context.model, topic="leases")
+
+    @after_replay
+    def _record_rejection(self, event: records.Rejected, context: EventContext) -> None:
+        """Record an entry's first rejection, once."""
+        if event.index > self._last_rejection_index:
+            self._last_rejection_index = event.index
+            rejection = PastRejection(event.node, context.at, describe_rejection(context.model, event))
+            self._add(rejection, context.model.position, context.model, topic="rejections")
 
     def _add(
         self, event: past.PastEvent, position: HistoryPosition, model: "ClusterModel", topic: Hashable = None

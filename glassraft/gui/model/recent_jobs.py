@@ -3,10 +3,10 @@
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from glassraft.events import ReplayedNode
-from glassraft.events.job_changes import EntriesApplied, JobChange, JobState
+from glassraft.events.job_changes import LEASE_EXPIRY_CAUSES, EntriesApplied, JobChange, JobState
 from glassraft.gui.event_sources.base import JobQueueOverview
 from glassraft.gui.model.job_catalog import Baseline
 from glassraft.jobqueue.states import FINISHED_STATES, RUNNING, SUCCEEDED
@@ -16,6 +16,17 @@ from glassraft.util.console import escape_to_single_line
 MAX_RECENT_JOBS: Final = 60
 MIN_JOBS_PER_STATE: Final = 8
 """The number of jobs in each state that are kept however many others change, so that a delayed job keeps its card."""
+
+
+class Setback(NamedTuple):
+    """An attempt that the entry at `log_index` ended with an expired lease, or else with its worker's failure report."""
+
+    is_expiry: bool
+    log_index: int
+    at: float
+    worker: str | None
+    token: int | None
+    attempt: int | None
 
 
 @dataclass(slots=True)
@@ -40,6 +51,10 @@ class RecentJob:
     """The number of the running or latest attempt, or 0 before the first. A manual retry restarts the numbering."""
     token: int | None = None
     """The index of the log entry of the latest claim."""
+    worker: str | None = None
+    """The worker of the latest claim."""
+    setback: Setback | None = None
+    """The reason for the current or next attempt, if the previous one failed or lost its lease."""
     interruption: str | None = None
     """The cause that returned the job from a worker to the queue, such as "failed", for as long as it stays there."""
     entry_index: int | None = None
@@ -66,10 +81,19 @@ class RecentJob:
             self.attempt = 0
         if change.after == RUNNING:
             self.token = change.log_index
+            self.worker = change.worker
+        elif change.before in FINISHED_STATES or (change.before == RUNNING and change.after != SUCCEEDED):
+            self.setback = self._make_setback(change, ts)
         if change.after == RUNNING or change.after in FINISHED_STATES:
             self.interruption = None
         elif change.before == RUNNING:
             self.interruption = change.cause
+
+    def _make_setback(self, change: JobChange, ts: float) -> Setback | None:
+        is_expiry = change.cause in LEASE_EXPIRY_CAUSES
+        if change.log_index is None or not (is_expiry or change.cause == "failed"):
+            return None
+        return Setback(is_expiry, change.log_index, ts, self.worker, self.token, change.attempt)
 
 
 @dataclass(slots=True)

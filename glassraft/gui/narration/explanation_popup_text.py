@@ -3,7 +3,7 @@
 The answers come from `glassraft.explain`, and scene/overlays/explanation_card.py draws the popups.
 """
 
-__lazy_modules__ = ["glassraft.explain"]
+__lazy_modules__ = ["glassraft.explain", "glassraft.gui.narration.attempt_explanations"]
 
 from collections.abc import Callable, Sequence
 from dataclasses import replace
@@ -29,6 +29,7 @@ from glassraft.explain import (
 from glassraft.explain.node_id_formatting import format_node_list
 from glassraft.explain.observations import observe_message
 from glassraft.gui.model.cluster_model import ClusterModel
+from glassraft.gui.narration.attempt_explanations import explain_attempt_entry
 from glassraft.gui.narration.job_cards import format_duration
 from glassraft.jobqueue.states import READY, SCHEDULED, STATE_DESCRIPTIONS, WAITING
 
@@ -51,6 +52,12 @@ def build_cluster_state(model: ClusterModel, held: Sequence[str] | None = None) 
     running = [id for id, state in states.items() if state == "running"]
     paused = [id for id, state in states.items() if state in ("paused", "unreachable")]
     return ClusterState.of(model.fold, running, model.now, paused, held)
+
+
+def explain_entry_outcome(model: ClusterModel, id: int, index: int) -> ExplanationCard | None:
+    """Explain why a node's entry expired a lease or was rejected. Return None for any other entry."""
+    answer = explain_attempt_entry(model, index, model.node(id).term_at(index))
+    return None if answer is None else ExplanationCard(answer)
 
 
 def explain_entry(

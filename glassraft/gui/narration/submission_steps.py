@@ -191,6 +191,14 @@ def are_steps_current(model: ClusterModel, first: Submission) -> bool:
     return is_slowed or model.now < first.acknowledged_at + FINISHED_STEPS_DISPLAY_S
 
 
+def has_worker_changed_since(model: ClusterModel, first: Submission) -> bool:
+    """Return whether a request has its response, and a worker has been killed, paused or the like since."""
+    change = model.worker_changes.latest
+    attempts = model.submissions.list_attempts(first.request) or [first]
+    times = [each.acknowledged_at for each in attempts if each.acknowledged_at is not None]
+    return change is not None and bool(times) and max(times) < change.at
+
+
 def list_steps(model: ClusterModel, submission: Submission) -> Sequence[Step]:
     if _is_outdated(model, submission):
         return []

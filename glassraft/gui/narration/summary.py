@@ -21,6 +21,8 @@ from glassraft.gui.model.replication_rounds import REQUESTS_BY_OPERATION
 from glassraft.gui.model.submissions import Submission
 from glassraft.gui.narration.job_summary import describe_job, is_slowed_job_of_previous_leader
 from glassraft.gui.narration.submission_steps import is_retry_expected, name_created_job
+from glassraft.gui.narration.worker_summary import explain_sharing, explain_stopped_lease_time, explain_workers
+from glassraft.gui.narration.worker_text import describe_workers
 from glassraft.gui.statements import leadership_statements as leadership
 from glassraft.gui.statements import replication_statements as replication
 from glassraft.gui.statements.leader_change_statements import LeaderSteppedDown
@@ -45,6 +47,8 @@ class Summary(NamedTuple):
 
     headline: Statement
     explanation: Statement | None = None
+    note: Statement | None = None
+    """What that state means for the workers."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -83,31 +87,49 @@ def summarise(
     quorum = compute_quorum_status(model)
     if quorum.is_lost:
         headline = leadership.NoQuorum(len(quorum.reachable), len(quorum.voters))
-        return Summary(headline, _find_missing_voters(model, quorum))
+        return Summary(headline, _find_missing_voters(model, quorum), explain_stopped_lease_time(model))
     if len(quorum.reachable) < model.majority or model.may_gap_hide_leader:
         return Summary(leadership.NodesAwaited())
     running = [model.node(id) for id in model.node_ids if model.is_node_running(id)]
     if (leader := model.leader) is None:
         summary = _summarise_election(model, running)
         denial = _explain_denial(model, since=model.leader_changes.elected_at)
-        return Summary(summary.headline, denial or _explain_step_down(model) or summary.explanation)
+        is_known = not isinstance(summary.headline, leadership.NodesAwaited)
+        note = explain_stopped_lease_time(model) if is_known else None
+        return Summary(summary.headline, denial or _explain_step_down(model) or summary.explanation, note)
     leaders = leadership.Leaders({node.id: node.term for node in model.leaders})
     if failure := _explain_failing_leader(model, namer):
-        return Summary(leaders, failure)
+        return Summary(leaders, failure, explain_stopped_lease_time(model))
     if model.now < model.rounds.crowded_until:
-        return Summary(leaders, replication.TooManyRequests())
+        return Summary(leaders, replication.TooManyRequests(), explain_sharing(model))
     if (index := find_submission_in_progress(model, leader, submission)) is not None:
         return _summarise_submission(model, leader, _name_entry(leader, index, namer))
     if submission is not None and _is_job_on_its_way(model, submission):
         return Summary(leaders)  # Any sentence would be about the past.
     explanation = (
-        _explain_deletion(model, leader, namer)
+        _explain_worker_fault(model, sentences)
+        or _explain_deletion(model, leader, namer)
         or _explain_step_down(model)
         or _explain_rival(model, leader, running)
         or _explain_paused_leader(model, sentences)
+        or explain_workers(model, _find_time_of_news(model, sentences))
         or _explain_latest_change(model, leader, sentences)
     )
     return Summary(leaders, explanation)
+
+
+def _explain_worker_fault(model: ClusterModel, sentences: Sequence[EventSentence]) -> Statement | None:
+    """Return the news about workers if one has changed since the nodes did. Their side effects are then outdated."""
+    change = model.worker_changes.latest
+    if change is None or change.at <= (since := _find_time_of_news(model, sentences)):
+        return None
+    return explain_workers(model, since)
+
+
+def _find_time_of_news(model: ClusterModel, sentences: Sequence[EventSentence]) -> float:
+    """Return the time of the latest election or major event of a node."""
+    times = (each.ts for each in reversed(sentences) if each.is_major_event and _is_notable(each))
+    return max(model.leader_changes.elected_at, next(times, 0.0))
 
 
 def _is_job_on_its_way(model: ClusterModel, submission: Submission) -> bool:
@@ -350,8 +372,8 @@ def describe_missing_voters(model: ClusterModel, status: QuorumStatus) -> str:
 
 
 def describe_cluster(model: ClusterModel) -> Sequence[str]:
-    """Return a description of each node: its role, term, vote, log and commit index, and whom it cannot reach."""
-    return [" ".join(_describe_node(model, id)) for id in model.node_ids]
+    """Describe each node's role, term, vote, log, commit index and cut links, and then the workers and their leases."""
+    return [*(" ".join(_describe_node(model, id)) for id in model.node_ids), *describe_workers(model)]
 
 
 def _describe_node(model: ClusterModel, id: int) -> Iterator[str]:

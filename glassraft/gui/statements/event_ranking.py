@@ -7,6 +7,7 @@ from typing import Final
 
 from glassraft.gui.statements import past_statements as past
 from glassraft.gui.statements.link_statements import PastLinkChange
+from glassraft.gui.statements.worker_statements import PastWorkerChange
 from glassraft.narration.replication_records import EntriesDeleted
 
 MAX_EFFECT_DELAY_S: Final = 30.0
@@ -28,7 +29,7 @@ def classify(event: past.PastEvent) -> Importance:
             return classify(event.last)
         case past.PastMembershipChange() if event.fact.change == "promote":
             return Importance.OTHER_EFFECT
-        case past.PastProcessChange() | past.PastMembershipChange() | PastLinkChange():
+        case past.PastProcessChange() | past.PastMembershipChange() | PastLinkChange() | PastWorkerChange():
             return Importance.ACTION
         case past.PastTransfer(is_abandoned=False):
             return Importance.ACTION

@@ -239,7 +239,8 @@ class MainWindow(ClusterWindowBase):
             case ("cell" | "next", *_) if not self._check_state_is_known(self.playback.model):
                 return
             case ("cell", int(id), int(index), _):
-                card = explanation_popup_text.explain_entry(
+                outcome = explanation_popup_text.explain_entry_outcome(self.playback.model, id, index)
+                card = outcome or explanation_popup_text.explain_entry(
                     self.state_to_open_in_playground, id, index, self.continue_in_playground
                 )
                 self.panels.open_explanation_popup(card, name, target, self._make_render_context)

@@ -19,12 +19,12 @@ class SummaryText(NamedTuple):
 
 
 def describe_summary(context: RenderContext) -> SummaryText:
-    headline, explanation, steps, events, hint = simple_view.choose_statements(context)
-    lines = [each.text for each in (headline, explanation, hint) if each is not None]
+    headline, explanation, steps, events, hint, note = simple_view.choose_statements(context)
+    lines = [each.text for each in (headline, explanation, note, hint) if each is not None]
     lines += [f"Step {number}, {step.mark}: {step.text}" for number, step in enumerate(steps, 1)]
     lines += [f"Earlier: {event.text}" for event in events]
-    cards = [make_job_card(job, None) for job in context.model.metrics.recent_jobs()[:DESCRIBED_JOBS]]
-    lines += [f"{card.title}: {card.state}" for card in cards]
+    cards = [make_job_card(context.model, job, None) for job in context.model.metrics.recent_jobs()[:DESCRIBED_JOBS]]
+    lines += [f"{card.title}: {card.state} {card.owner_and_payments}".rstrip() for card in cards]
     skipped = context.view.skipped_events
     if skipped is not None:
         skipped = omit_outdated_entry(skipped, context.model)

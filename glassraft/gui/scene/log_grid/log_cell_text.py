@@ -123,7 +123,7 @@ def draw_simple_text(
         yield Text(f"{key} term", (left + term_right) / 2, term_y, f"t{term}", ink, style.font, "center")
         middle += style.line_height / 2
     else:
-        left += max(0.0, box.width - style.min_width) / 4
+        left += 0.0 if label.is_wide else max(0.0, box.width - style.min_width) / 4
         yield Text(f"{key} term", left + 1, term_y, f"t{term}", ink, style.font)
         left += style.term_width + TERM_GAP
         right = term_right
@@ -187,6 +187,8 @@ def _list_wordings(label: CellText, *, has_two_lines: bool) -> dict[str, Sequenc
         return {"command": [action]}
     if has_two_lines:
         return {"command": [action], "job": [subject, name]}
+    if label.is_wide:
+        return {"command": [f"{action}: {subject}", f"{action}: {name}"]}
     is_name_clear = name[0].isalpha()  # A bare number would be confused with the term next to it.
     is_named_submission = action == "submit" and not label.is_bookkeeping and is_name_clear
     return {"command": [f"{action} {subject}", f"{action} {name}", name if is_named_submission else action]}

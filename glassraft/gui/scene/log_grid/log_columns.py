@@ -12,7 +12,13 @@ from bisect import bisect_right
 from collections.abc import Collection, Iterator, Sequence
 from typing import Final, NamedTuple
 
-from glassraft.gui.scene.log_grid.log_labels import UNKNOWN_OPERATION, OperationFinder, is_collapsible, is_foldable
+from glassraft.gui.scene.log_grid.log_labels import (
+    UNKNOWN_OPERATION,
+    OperationFinder,
+    is_collapsible,
+    is_foldable,
+    label_entry,
+)
 from glassraft.gui.scene.render_context import RenderContext
 
 MAX_ENTRIES_IN_FLIGHT: Final = 3
@@ -30,6 +36,8 @@ class LogColumns(NamedTuple):
     last_index: int
     gaps: Collection[int] = ()
     """The first index of each column that is folded into a gap."""
+    wide: Collection[int] = ()
+    """The indexes of the entries that need the room of several cells."""
 
     def indexes(self, column: int) -> range:
         return range(self._first_index(column), self._first_index(column + 1))
@@ -44,7 +52,7 @@ class LogColumns(NamedTuple):
 
 def list_every_index(context: RenderContext) -> LogColumns:
     last = _find_last_index(context)
-    return LogColumns(range(1, last + 1), last)
+    return LogColumns(range(1, last + 1), last, wide=_find_wide_entries(context, last))
 
 
 def collapse_bookkeeping(context: RenderContext) -> LogColumns:
@@ -55,7 +63,11 @@ def collapse_bookkeeping(context: RenderContext) -> LogColumns:
     for index, operation in _find_operations(context, last):
         if not is_collapsible(operation):
             starts.update((index, index + 1))
-    return LogColumns(sorted(index for index in starts if 1 <= index <= last), last)
+    for index in _find_outcomes(context, last):
+        starts.update((index, index + 1))
+    return LogColumns(
+        sorted(index for index in starts if 1 <= index <= last), last, wide=_find_wide_entries(context, last)
+    )
 
 
 def fold_bookkeeping(context: RenderContext, discussed: Collection[int]) -> LogColumns:
@@ -64,7 +76,7 @@ def fold_bookkeeping(context: RenderContext, discussed: Collection[int]) -> LogC
     last = _find_last_index(context)
     starts = _find_term_starts(context)
     starts.update(end + 1 for end in _list_log_ends(context))
-    separate = {*discussed}
+    separate = {*discussed, *_find_outcomes(context, last)}
     foldable: set[int] = set()
     for index, operation in _find_operations(context, last):
         if is_foldable(operation):
@@ -81,7 +93,9 @@ def fold_bookkeeping(context: RenderContext, discussed: Collection[int]) -> LogC
         terms = {node.term_at(index) for node in nodes} - {0}
         if len(terms) == 1:
             gaps.add(index)
-    return LogColumns(sorted(index for index in starts if 1 <= index <= last), last, gaps)
+    return LogColumns(
+        sorted(index for index in starts if 1 <= index <= last), last, gaps, _find_wide_entries(context, last)
+    )
 
 
 def _find_last_index(context: RenderContext) -> int:
@@ -102,6 +116,19 @@ def _list_log_ends(context: RenderContext) -> list[int]:
     if context.shows("progress") and (leader := context.model.leader):
         ends += [*leader.match_index.values(), *(index - 1 for index in leader.next_index.values())]
     return ends
+
+
+def _find_outcomes(context: RenderContext, last_index: int) -> list[int]:
+    """Return the indexes near the end of the logs whose entries have expired a lease or had a stale token."""
+    model = context.model
+    indexes = {*model.workers.rejections, *(index for index, _ in model.metrics.expired_jobs)}
+    return [index for index in indexes if index > last_index - MAX_EXAMINED_ENTRIES]
+
+
+def _find_wide_entries(context: RenderContext, last_index: int) -> set[int]:
+    nodes = context.model.fold.nodes.values()
+    entries = {(index, node.term_at(index)) for index in _find_outcomes(context, last_index) for node in nodes}
+    return {index for index, term in entries if term and label_entry(context, index, term, {}).is_wide}
 
 
 def _find_operations(context: RenderContext, last_index: int) -> Iterator[tuple[int, str]]:

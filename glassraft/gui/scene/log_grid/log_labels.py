@@ -1,16 +1,18 @@
 """The labels of log entries, such as "claim job 7". docs/glossary.md defines the plain names of the operations."""
 
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field, replace
 from typing import Final, NamedTuple
 
 from glassraft.events import records
 from glassraft.events.field_types import SameTermEntryRange
 from glassraft.explain import ClusterState
 from glassraft.explain.commit import find_nodes_with_entry
+from glassraft.gui.model.attempt_facts import describe_rejection, find_rejections
 from glassraft.gui.model.entry_jobs import EntryJobs
 from glassraft.gui.scene.client_requests import find_job_names
 from glassraft.gui.scene.render_context import RenderContext
+from glassraft.gui.statements.worker_statements import WorkerFenced
 from glassraft.narration.entry_names import BOOKKEEPING_NAMES_AND_MEANINGS, name_operation
 from glassraft.narration.node_and_job_wording import shorten_job_id
 from glassraft.narration.statement import Statement
@@ -19,6 +21,46 @@ from glassraft.playground.history_tree import HistoryStep
 UNKNOWN_OPERATION: Final = ""
 GIVEN_OPERATION: Final = "given"
 """The operation of an entry in the logs with which a lesson starts. Its command is a placeholder and is not shown."""
+
+_REPORT_OPERATIONS: Final = ("Complete", "Fail", "Release")
+
+
+@dataclass(frozen=True, slots=True)
+class EntryExpiry(Statement):
+    """The entry at `log_index` expired the leases of `job_count` jobs, whatever its command."""
+
+    log_index: int
+    job_count: int
+    first_job: str
+
+    @property
+    def subject(self) -> str:
+        return f"job {self.first_job}" if self.job_count == 1 else f"{self.job_count:,} jobs"
+
+    @property
+    def text(self) -> str:
+        return f"expired {self.subject}"
+
+
+@dataclass(frozen=True, slots=True)
+class EntryRejection(Statement):
+    """An entry's command had `job_count` stale tokens, of which `first` describes the first."""
+
+    first: WorkerFenced
+    job_count: int
+
+    @property
+    def subject(self) -> str:
+        return f"job {self.first.job}" + (f" +{self.job_count - 1:,}" if self.job_count > 1 else "")
+
+    @property
+    def tokens(self) -> str:
+        token, new_token = self.first.token, self.first.new_token
+        return f"invalid token {token}" if new_token is None else f"token {token} < {new_token}"
+
+    @property
+    def text(self) -> str:
+        return f"rejected {self.subject}: {self.tokens}"
 
 
 @dataclass(frozen=True, slots=True)
@@ -33,9 +75,19 @@ class EntryLabel(Statement):
     """The name of the entry's first job. If a submission is not applied yet, that job does not exist yet."""
     first_job_id: str = ""
     task: str = ""
+    expiry: EntryExpiry | None = field(default=None, repr=False)
+    rejection: EntryRejection | None = field(default=None, repr=False)
+    """Like `expiry`, an outcome that the entry's cell shows before its command."""
+
+    @property
+    def is_ignored_report(self) -> bool:
+        """Whether a worker's report changed no job, because it was a duplicate or had a stale token."""
+        return self.operation in _REPORT_OPERATIONS and self.job_count == 0
 
     @property
     def action(self) -> str:
+        if self.is_ignored_report:
+            return "report"
         if self.operation == GIVEN_OPERATION:
             return ""
         return "earlier" if self.operation == UNKNOWN_OPERATION else name_operation(self.operation)
@@ -53,6 +105,8 @@ class EntryLabel(Statement):
             return f"job {self.job}"
         if self.job_count is None:
             return ""
+        if self.is_ignored_report:
+            return "ignored"
         return f"{self.job_count:,} jobs" if self.job_count else "no job"
 
     @property
@@ -74,6 +128,21 @@ class EntryLabel(Statement):
     @property
     def text(self) -> str:
         return f"{self.action} {self.subject}".strip()
+
+    @property
+    def has_outcome(self) -> bool:
+        return self.expiry is not None or self.rejection is not None
+
+    @property
+    def effects(self) -> list[str]:
+        """The entry's outcomes and its command, which is left out if it did nothing else of note."""
+        outcomes = [each.text for each in (self.rejection, self.expiry) if each is not None]
+        return outcomes if outcomes and self.is_bookkeeping else [*outcomes, self.text]
+
+    @property
+    def is_wide(self) -> bool:
+        """Whether the entry needs the room of several cells."""
+        return self.rejection is not None or len(self.effects) > 1
 
 
 @dataclass(frozen=True, slots=True)
@@ -101,6 +170,7 @@ class CellText(NamedTuple):
     short_subject: str
     is_bookkeeping: bool
     task: str = ""
+    is_wide: bool = False
 
 
 class OperationFinder:
@@ -158,6 +228,19 @@ def _is_given_in_lesson(context: RenderContext, index: int, term: int) -> bool:
 
 def label_entry(context: RenderContext, index: int, term: int, scripted: Mapping[tuple[int, int], str]) -> EntryLabel:
     """Describe an entry as far as it is known. `scripted` has the job names from a playground's script."""
+    label = _label_command(context, index, term, scripted)
+    model = context.model
+    if expired := model.metrics.expired_jobs.get((index, term)):
+        label = replace(label, expiry=EntryExpiry(index, expired.job_count or 0, expired.name))
+    if rejections := find_rejections(model, index, term):
+        count = len(rejections) + rejections[-1].others
+        label = replace(label, rejection=EntryRejection(describe_rejection(model, rejections[0]), count))
+    return label
+
+
+def _label_command(
+    context: RenderContext, index: int, term: int, scripted: Mapping[tuple[int, int], str]
+) -> EntryLabel:
     if job := scripted.get((index, term)):
         return EntryLabel(index, term, "Submit", first_job=job)
     if _is_given_in_lesson(context, index, term):
@@ -204,6 +287,16 @@ def word_cell(first: EntryLabel, count: int, *, names_only: bool) -> CellText:
         return CellText("", "", "", is_bookkeeping=False)
     if count > 1:
         return CellText(first.action, f"+{count - 1:,} more", f"+{count - 1:,}", is_bookkeeping=True)
+    if first.rejection is not None:
+        others = ", ".join([first.rejection.tokens, *first.effects[1:]])
+        return CellText(
+            f"rejected {first.rejection.subject}", others, first.rejection.tokens, is_bookkeeping=False, is_wide=True
+        )
+    if first.expiry is not None and first.is_wide:
+        return CellText(first.expiry.text, first.text, first.text, is_bookkeeping=False, is_wide=True)
+    if first.expiry is not None:
+        name = first.expiry.first_job if first.expiry.job_count == 1 else first.expiry.subject
+        return CellText("expired", first.expiry.subject, name, is_bookkeeping=False)
     action = "" if names_only and first.job else first.action
     return CellText(action, first.subject, first.job or first.subject, first.is_bookkeeping, first.task)
 

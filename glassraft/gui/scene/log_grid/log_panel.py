@@ -336,5 +336,5 @@ def describe_entry(context: RenderContext, id: int, index: int) -> str:
     if not term:
         return HOVER_HINTS[0]
     label = label_entry(context, index, term, find_scripted_names(context))
-    text = f"index {index}, term {term}: {label.text}, {count_copies(context, index, term).text}"
-    return " · ".join(filter(None, (text, label.task, label.detail)))
+    text = f"index {index}, term {term}: {', '.join(label.effects)}, {count_copies(context, index, term).text}"
+    return " · ".join(filter(None, (text, label.task, "" if label.has_outcome else label.detail)))

@@ -7,7 +7,7 @@ and the columns between it and the newest ones are omitted.
 from bisect import bisect_right
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
-from itertools import chain, count
+from itertools import accumulate, chain, count
 from typing import Final, Literal, NamedTuple
 
 from glassraft.events import ReplayedNode
@@ -97,13 +97,34 @@ def _find_detailed_logs(context: RenderContext) -> VisibleLogs:
     label_width = context.measure(f"job {longest}", "tiny") + context.measure(str(extent.last_term)[1:], "cell")
     rows = len(context.model.node_ids)
     cells = layout.layout_log_grid(context.width, context.height, rows, longest if must_fit else 0, label_width)
-    first = _scroll(context, columns.starts, cells.columns - 1)  # One column is for nextIndex.
-    placed = []
-    for number in range(cells.columns):
-        x = cells.column_x(number)
-        placed.append(Column("entries", columns.indexes(first + number), x, x + cells.cell_width))
+    placed = _place_detailed_columns(context, columns, cells)
     labels = _label_cells(context, (column.indexes for column in placed), columns.last_index)
     return VisibleLogs(cells, placed, labels, find_lesson_focus(context), is_about_logs)
+
+
+def _place_detailed_columns(context: RenderContext, columns: LogColumns, cells: LogGrid) -> list[Column]:
+    """Scroll to the newest entries, and fill the grid from there."""
+    room = cells.columns - 1  # One column is for nextIndex.
+    wide_span = min(room, _count_spanned_cells(cells.text_lines))
+    spans = [wide_span if start in columns.wide else 1 for start in columns.starts[-room:]]
+    fitting = bisect_right([*accumulate(reversed(spans))], room) if sum(spans) > room else room
+    number = _scroll(context, columns.starts, fitting)
+    placed = []
+    cell = 0
+    while cell < cells.columns:
+        indexes = columns.indexes(number)
+        end = cell + (wide_span if indexes.start in columns.wide else 1)
+        if end > cells.columns:
+            break
+        placed.append(Column("entries", indexes, cells.column_x(cell), cells.column_x(end - 1) + cells.cell_width))
+        number += 1
+        cell = end
+    return placed
+
+
+def _count_spanned_cells(label_lines: int) -> int:
+    """Return the width of a wide entry, in cells."""
+    return 2 if label_lines > 1 else 3
 
 
 def _find_simple_logs(context: RenderContext) -> VisibleLogs:
@@ -113,7 +134,7 @@ def _find_simple_logs(context: RenderContext) -> VisibleLogs:
     is_whole = _is_about_logs(context, extent)
     columns = log_columns.list_every_index(context) if is_whole else log_columns.fold_bookkeeping(context, discussed)
     cells, style = _layout_simple_cells(context, extent)
-    placed = _place_simple_columns(context, columns, cells, discussed)
+    placed = _place_simple_columns(context, columns, cells, style, discussed)
     labels = _label_cells(context, (each.indexes for each in placed if each.kind == "entries"), columns.last_index)
     return VisibleLogs(cells, placed, labels, focus, is_whole, style, discussed)
 
@@ -165,7 +186,11 @@ def _layout_simple_cells(context: RenderContext, extent: LogExtent) -> tuple[Log
         whole = max(wanted, extent.last_index + spare)
         candidates = [(style, whole) for style in (*styles, *term_styles)] + candidates
     elif extent.entries:
-        unfolded = {each.log_index for each in extent.entries if each.action and not is_foldable(each.operation)}
+        unfolded = {
+            each.log_index
+            for each in extent.entries
+            if each.has_outcome or (each.action and not is_foldable(each.operation))
+        }
         candidates = [(style, max(wanted, len(unfolded) + spare)) for style in styles] + candidates
 
     def count_cells(style: CellStyle) -> int:
@@ -178,16 +203,17 @@ def _layout_simple_cells(context: RenderContext, extent: LogExtent) -> tuple[Log
 
 
 def _place_simple_columns(
-    context: RenderContext, columns: LogColumns, cells: LogGrid, discussed: Collection[int]
+    context: RenderContext, columns: LogColumns, cells: LogGrid, style: CellStyle, discussed: Collection[int]
 ) -> list[Column]:
     """Scroll to the newest entries that fit next to the discussed ones, and place the columns from there."""
     pinned = sorted({columns.find_column(index) for index in discussed if 1 <= index <= columns.last_index})
     starts = [start for start in columns.starts if start == 1 or start not in columns.gaps]
     right = context.width - RIGHT_MARGIN
     last_needed = columns.last_index + 1 if context.shows("progress") else columns.last_index
+    wide_span = 1 if style.term_place == "alone" else _count_spanned_cells(style.label_lines)
 
     def place(first_index: int) -> list[Column]:
-        return _place_columns(columns, cells, pinned, columns.find_column(first_index), right)
+        return _place_columns(columns, cells, wide_span, pinned, columns.find_column(first_index), right)
 
     fitting = 1
     while fitting < len(starts) and place(starts[-fitting - 1])[-1].indexes[-1] >= last_needed:
@@ -200,7 +226,7 @@ def _place_simple_columns(
 
 
 def _place_columns(
-    columns: LogColumns, cells: LogGrid, pinned: Sequence[int], first: int, right: float
+    columns: LogColumns, cells: LogGrid, wide_span: int, pinned: Sequence[int], first: int, right: float
 ) -> list[Column]:
     """Place the `pinned` columns before `first`, and then those from `first` that end to the left of `right`."""
     widths = {"entries": cells.cell_width, "gap": GAP_WIDTH, "omitted": OMISSION_WIDTH}
@@ -209,10 +235,12 @@ def _place_columns(
     for kind, indexes in _list_columns(columns, pinned, first):
         # The newest entry leaves room for a gap, so that the view does not scroll for bookkeeping.
         limit = right if kind == "gap" else right - GAP_WIDTH - COLUMN_SPACING
-        if placed and x + widths[kind] > limit:
+        span = wide_span if kind == "entries" and indexes.start in columns.wide else 1
+        end = x + span * (widths[kind] + COLUMN_SPACING) - COLUMN_SPACING
+        if placed and end > limit:
             break
-        placed.append(Column(kind, indexes, x, x + widths[kind]))
-        x += widths[kind] + COLUMN_SPACING
+        placed.append(Column(kind, indexes, x, end))
+        x = end + COLUMN_SPACING
     return placed
 
 

@@ -20,6 +20,8 @@ JOB_STATES_HIDDEN_IF_EMPTY: tuple[JobState, ...] = ("waiting", "cancelled")
 MIN_COLUMN_WIDTH = 76
 """Minimum width of a job count's column. The job rates are omitted if they would make the columns narrower."""
 
+MIN_TASK_WIDTH = 100.0
+
 ROW_HEIGHT = 22.0
 CONTENT_TOP_Y = 41.0
 
@@ -68,24 +70,32 @@ def _draw_job_rows(context: RenderContext, shown: Sequence[JobCard]) -> Iterator
         text = context.word_hint(f"no jobs yet: click Submit jobs, or run {format_command('submit')}")
         yield Text("jobs empty", 16, top + 18, text, theme.muted, "body", max_width=context.width - 32)
     task_x = 30 + max((context.measure(job.title, "mono") for job in shown), default=0.0)
-    state_x = min(task_x + 184, context.width - 190)
+    extra_width = max((context.measure(job.owner_and_payments, "label") for job in shown), default=0.0)
+    state_x = min(task_x + 184, max(task_x + MIN_TASK_WIDTH, context.width - 190 - extra_width), context.width - 190)
     for row, job in enumerate(shown):
         y, key = top + ROW_HEIGHT / 2 + row * ROW_HEIGHT, f"job {row}"
         yield Text(f"{key} id", 16, y, job.title, theme.ink, "mono")
         max_width = state_x - task_x - 14
-        yield Text(f"{key} task", task_x, y, job.task or "…", theme.ink, "body", max_width=max_width)
+        yield Text(f"{key} task", task_x, y, job.short_task or "…", theme.ink, "body", max_width=max_width)
         strong = job.state in ("running", "dead")
         yield Text(
             f"{key} state", state_x, y, job.state, theme.ink if strong else theme.muted, "strong" if strong else "body"
         )
-        yield Text(f"{key} time", context.width - 17, y, _format_job_duration(job), theme.muted, "label", "e")
+        right, duration = context.width - 17, _format_job_duration(job)
+        if extra := job.owner_and_payments:
+            x = state_x + context.measure(job.state, "strong") + 6
+            ink = theme.warning if (job.payment_count or 0) > 1 else theme.ink
+            yield Text(f"{key} owner", x, y, extra, ink, "label", max_width=right - x)
+            if x + context.measure(f"{extra}  {duration}", "label") > right:
+                continue
+        yield Text(f"{key} time", right, y, duration, theme.muted, "label", "e")
 
 
 def list_cards(context: RenderContext) -> Sequence[JobCard]:
     first = min(context.view.jobs_scroll, max_scroll_rows(context))
     jobs = context.model.metrics.recent_jobs()[first : first + _max_visible_rows(context)]
     now = context.model.now if context.features.is_live else None
-    return [make_job_card(job, now) for job in jobs]
+    return [make_job_card(context.model, job, now) for job in jobs]
 
 
 def _max_visible_rows(context: RenderContext) -> int:
@@ -119,8 +129,14 @@ def draw_submitted_jobs(context: RenderContext, top: float) -> Iterator[Shape]:
     rows = list_submissions(context)[: max(1, int((context.height - top) / ROW_HEIGHT))]
     if not rows:
         yield Text("clients empty", 16, top + 18, "no jobs have been submitted yet", context.theme.muted, "body")
+    jobs = context.model.metrics.jobs
+    text_x = max([124.0, *(28 + context.measure(f"{each.label} to n{each.node}", "mono") for each in rows)])
     for row, submission in enumerate(rows):
         y = top + ROW_HEIGHT / 2 + row * ROW_HEIGHT
         yield Text(f"client {row}", 16, y, f"{submission.label} to n{submission.node}", context.theme.ink, "mono")
-        max_width = context.width - 140
-        yield Text(f"client {row} heard", 124, y, submission.text, context.theme.ink, "body", max_width=max_width)
+        max_width = context.width - text_x - 16
+        text = submission.text
+        card = make_job_card(context.model, jobs[submission.label], None) if submission.label in jobs else None
+        if card is not None and card.owner_and_payments:
+            text = f"{card.state} {card.owner_and_payments}" if card.worker else f"{card.state} · {card.payments}"
+        yield Text(f"client {row} heard", text_x, y, text, context.theme.ink, "body", max_width=max_width)
