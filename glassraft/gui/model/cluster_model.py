@@ -54,6 +54,7 @@ from glassraft.gui.model.user_requests import MAX_RETAINED_REQUESTS, UserRequest
 from glassraft.gui.model.worker_changes import WorkerChanges
 from glassraft.gui.model.workers import Workers
 from glassraft.gui.statements.fault_statements import ConnectionChanged, DamageInjected, ProcessEnded
+from glassraft.narration.attempt_statements import WorkerChanged
 from glassraft.narration.history_position import HISTORY_START_POSITION
 from glassraft.narration.narrator import EventSentence, Narrator, insert_sentence
 from glassraft.narration.node_records import NodeStarted
@@ -467,14 +468,22 @@ class ClusterModel(Tracker):
         elif isinstance(item, NodeConnectionStatus):
             self._apply_node_connection_status(item)
         elif isinstance(item, WorkerStatus):
-            self.workers.record_status(item)
-            self.worker_changes.record_state(item.name, at, self)
-            self.version += 1
+            self._apply_worker_status(item, at)
         elif isinstance(item, JobQueueOverview):
             self.metrics.record_queue_overview(item)
             self.version += 1
         else:
             self._apply_routine_batch(item)
+
+    def _apply_worker_status(self, status: WorkerStatus, at: float) -> None:
+        """Adopt a worker's state, and describe its change as a recording's `worker` event would be."""
+        self.workers.record_status(status)
+        self.version += 1
+        if change := self.worker_changes.record_state(status.name, at, self):
+            fact = WorkerChanged(change.worker, "start" if change.kind == "restart" else change.kind, "")
+            term = max((node.term for node in self.fold.nodes.values()), default=0)
+            sentence = self._narrator.create_sentence(at, 0, term, fact, is_major_event=True, position=self.position)
+            self._add_sentence(sentence)
 
     def _apply_routine_batch(self, batch: RoutineBatch) -> None:
         self.traffic.animations.clear()  # The summary does not reveal whether these messages arrived.

@@ -19,7 +19,7 @@ MIN_JOBS_PER_STATE: Final = 8
 
 
 class Setback(NamedTuple):
-    """An attempt that the entry at `log_index` ended with an expired lease, or else with its worker's failure report."""
+    """An attempt that the entry at `log_index` ended: its lease expired, or its worker reported a failure."""
 
     is_expiry: bool
     log_index: int

@@ -28,23 +28,22 @@ class WorkerChanges(Tracker):
     def find_fault(self, name: str) -> WorkerChangeKind | None:
         return self._faults.get(name)
 
-    def record_state(self, name: str, at: float, model: "ClusterModel") -> None:
-        """Note a worker's state after an event or a status. Both may report the same change."""
+    def record_state(self, name: str, at: float, model: "ClusterModel") -> PastWorkerChange | None:
+        """Note a worker's state after an event or a status, and return the change if it is one."""
         worker = model.workers.find_worker(name)
         if worker is None or not worker.is_local:
-            return
+            return None
         earlier = self._faults.pop(name, None)
         kind = _FAULT_BY_STATE.get(worker.state)
-        if kind is None and earlier is None:
-            return
-        if kind is None:
-            kind = "resume" if earlier == "pause" else "restart"
-        else:
+        if kind is not None:
             self._faults[name] = kind
-        if kind != earlier:
-            self.first_at = self.first_at or at
-            self.latest = PastWorkerChange(0, at, worker.short_name, kind)
-            model.notable_events.add_worker_change(self.latest, model)
+        if kind == earlier:
+            return None
+        kind = kind or ("resume" if earlier == "pause" else "restart")
+        self.first_at = self.first_at or at
+        self.latest = PastWorkerChange(0, at, worker.short_name, kind)
+        model.notable_events.add_worker_change(self.latest, model)
+        return self.latest
 
     @after_replay
     def _record_process_event(self, event: records.WorkerProcess, context: EventContext) -> None:

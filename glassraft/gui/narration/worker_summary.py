@@ -36,16 +36,16 @@ def explain_workers(model: ClusterModel, since: float) -> Statement | None:
         return said.WorkerNews(change)
     if job is None or job.changed_at <= since:
         return None
-    if model.workers.lease_count and is_part_of_burst(model, job):
+    if model.workers.lease_count and job.submitted_at in find_bursts(model.metrics.jobs.values()):
         return explain_sharing(model)
     return _explain_first_payment(model, job)
 
 
-def is_part_of_burst(model: ClusterModel, job: RecentJob) -> bool:
-    if job.submitted_at is None:
-        return False
-    times = (each.submitted_at for each in model.metrics.jobs.values() if each.submitted_at is not None)
-    return sum(abs(at - job.submitted_at) <= BURST_SPREAD_S for at in times) >= MIN_BURST_JOBS
+def find_bursts(jobs: Iterable[RecentJob]) -> list[float]:
+    """Return the times of the submissions that closely followed several others."""
+    times = sorted(job.submitted_at for job in jobs if job.submitted_at is not None)
+    spans = zip(times, times[MIN_BURST_JOBS - 1 :], strict=False)
+    return [last for first, last in spans if last - first <= BURST_SPREAD_S]
 
 
 def find_draining_lease(model: ClusterModel) -> said.LeaseDraining | None:

@@ -1,7 +1,8 @@
-"""The simple view's hint: the possible action that shows the most about Raft in the displayed state."""
+"""The simple view's hint: the possible action that shows the most in the displayed state. See also worker_hints.py."""
 
 from dataclasses import dataclass
 from enum import Enum
+from functools import partial
 from typing import Final
 
 from glassraft.events import ReplayedNode
@@ -12,6 +13,8 @@ from glassraft.gui.narration.submission_steps import is_retry_expected
 from glassraft.gui.narration.summary import Summary, compute_quorum_status
 from glassraft.gui.scene.history import playback_controls
 from glassraft.gui.scene.render_context import RenderContext
+from glassraft.gui.scene.simple import worker_hints
+from glassraft.gui.scene.simple.worker_hints import WorkerHint
 from glassraft.gui.statements.leadership_statements import (
     Candidates,
     LeaderOutdated,
@@ -82,7 +85,7 @@ class Hint(Statement):
         return self.action.value.format(click=click, right_click=right_click, node=node, job=self.job)
 
 
-def choose_hint(context: RenderContext, summary: Summary, submission: Submission | None) -> Hint | None:
+def choose_hint(context: RenderContext, summary: Summary, submission: Submission | None) -> Hint | WorkerHint | None:
     """Return the hint to show below `summary` and the steps of `submission`, or None if there is nothing to suggest."""
     if context.is_message_delivery_manual:
         return _choose_manual_step(context)
@@ -103,7 +106,9 @@ def _choose_manual_step(context: RenderContext) -> Hint | None:
     return Hint(Action.FIRE_TIMER) if _find_nodes(context.model, "running") else None
 
 
-def _choose_live_hint(context: RenderContext, summary: Summary, submission: Submission | None) -> Hint | None:
+def _choose_live_hint(
+    context: RenderContext, summary: Summary, submission: Submission | None
+) -> Hint | WorkerHint | None:
     model = context.model
     if isinstance(summary.headline, NoLeader | Candidates):
         return Hint(Action.WATCH_ELECTION)
@@ -124,6 +129,7 @@ def _choose_live_hint(context: RenderContext, summary: Summary, submission: Subm
     return (
         _choose_early_kill(context, summary)
         or _choose_what_to_watch(model, summary, submission)
+        or worker_hints.continue_experiment(context)
         or _choose_job_hint(context, leader)
         or _choose_recovery(context, Action.RESTART_OR_KILL)
         or _choose_experiment(context, leader)
@@ -154,6 +160,8 @@ def _choose_early_kill(context: RenderContext, summary: Summary) -> Hint | None:
         return None
     leader = context.latest_cluster_model.node(copies.entry.leader)
     is_slow = context.playground_step is not None or leader.slow_index == copies.entry.log_index
+    if worker_hints.has_begun(model):
+        return None
     if is_slow and leader.commit_index < copies.entry.log_index and _is_early_kill_next(context):
         return Hint(Action.KILL_LEADER_NOW if leader.is_simulated else Action.PAUSE_NOW, leader.id)
     return None
@@ -192,7 +200,7 @@ def _choose_job_hint(context: RenderContext, leader: ReplayedNode) -> Hint | Non
     job = context.model.metrics.latest_job
     if job is None or job.state != "running" or context.is_traffic_too_heavy:
         return None
-    if len(context.model.submissions.recent) > 1:
+    if len(context.model.submissions.recent) > 1 or worker_hints.has_begun(context.model):
         return None
     if _find_dead_nodes(context.model):
         return Hint(Action.WATCH_JOB, job=job.name)
@@ -216,8 +224,8 @@ def _choose_recovery(context: RenderContext, restart: Action) -> Hint | None:
     return None
 
 
-def _choose_experiment(context: RenderContext, leader: ReplayedNode) -> Hint | None:
-    """Return the first experiment that is possible and untried: a job, a kill, a partition, a log, the lessons."""
+def _choose_experiment(context: RenderContext, leader: ReplayedNode) -> Hint | WorkerHint | None:
+    """Return the first possible, untried experiment: a job, a kill, a partition, the workers, a log, the lessons."""
     model = context.model
     present = context.latest_cluster_model
     if present.metrics.submitted > model.metrics.submitted and _has_new_job(present, present.watched_since):
@@ -227,14 +235,19 @@ def _choose_experiment(context: RenderContext, leader: ReplayedNode) -> Hint | N
     if _find_dead_nodes(model):
         return None  # They are starting. Another fault has to wait for them.
     can_kill = context.features.can_control_nodes
+    can_replace_leader = _can_replace_leader(model)
+    with_workers = partial(worker_hints.suggest_experiment, context, can_replace_leader=can_kill and can_replace_leader)
+    if worker_hints.has_begun(model) and (hint := with_workers()):
+        return hint
     if can_kill and _is_early_kill_next(context):
         return Hint(Action.SUBMIT_AND_KILL if leader.is_simulated else Action.PAUSE_AND_SUBMIT)
     end_leader = Hint(Action.KILL_LEADER) if can_kill else Hint(Action.STOP_BY_HAND, leader.id)
-    can_replace_leader = _can_replace_leader(model)
     if can_replace_leader and len(model.leader_changes.leaders_by_term) < 2:
         return end_leader
     if context.features.can_fault_links and _is_partition_instructive(model) and model.link_fault_at is None:
         return Hint(Action.PARTITION, leader.id)
+    if hint := with_workers():
+        return hint
     if context.features.suggests_opening_log:
         return Hint(Action.READ_LOG)
     if context.features.has_lessons:
