@@ -80,8 +80,20 @@ def check_job_card(card: JobCard, truth: Truth) -> None:
         _check_result(card, latest, truth)
     if card.duration_s is not None:
         _check_duration(card, changes, truth)
+    _check_owner_and_payments(card, changes, truth)
     _check_appearance(card, changes)
     _check_details(card)
+
+
+def _check_owner_and_payments(card: JobCard, changes: Sequence[TrueChange], truth: Truth) -> None:
+    owner = changes[-1].worker if card.state == "running" else None
+    assert card.worker == owner or (card.worker is None and not _has_seen_everything(truth))
+    if truth.history.setting == "playground":  # No other worker pays.
+        counts = [int(re.match(r"payments=(\d+)", note)[1]) for note in truth.payment_notes_of(card.id).values()]
+        assert card.payment_count == max(counts, default=None)
+    if card.follows_failure:
+        ends = [each for each in changes if each.before == "running" and each.after not in ("running", "succeeded")]
+        assert ends[-1].cause == "failed"
 
 
 def _find_cause(changes: Sequence[TrueChange]) -> str | None:
@@ -128,6 +140,7 @@ def _check_appearance(card: JobCard, changes: Sequence[TrueChange]) -> None:
     style, status, note = card.appearance
     is_queued = card.state in ("scheduled", "ready")
     is_retry = is_queued and bool(card.cause or card.attempt)
+    has_overpaid = (card.payment_count or 0) > 1
     conditions = {
         ("held", "blocked"): card.state == "waiting" and note == "waits for other jobs",
         ("held", "delayed"): card.state == "scheduled" and not is_retry and note == "is not due yet",
@@ -135,8 +148,9 @@ def _check_appearance(card: JobCard, changes: Sequence[TrueChange]) -> None:
         ("troubled", "to retry"): is_retry and any(each.before == "running" for each in changes),
         ("dead", "dead"): card.state == "dead",
         ("cancelled", "cancelled"): card.state == "cancelled",
-        ("active", ""): card.state == "running",
-        ("plain", ""): card.state in ("ready", "succeeded") and not is_retry,
+        ("troubled", ""): card.state in ("running", "succeeded") and has_overpaid,
+        ("active", ""): card.state == "running" and not has_overpaid,
+        ("plain", ""): card.state in ("ready", "succeeded") and not is_retry and not has_overpaid,
     }
     assert conditions.get((style, status))
     assert WORDS_BY_CAUSE.get(card.cause, "") in note
@@ -150,8 +164,12 @@ def _check_details(card: JobCard) -> None:
     facts = [card.appearance.status or card.task, card.result]
     if card.state == "succeeded":
         facts = ["result", card.result] if card.result else ["succeeded"]
+    if card.worker:
+        facts = [card.worker, "" if card.task == card.name else card.task]
     if card.state == "running" and card.duration_s is not None:
         facts.append(f"{card.duration_s:.0f} s")
+    if card.payment_count:
+        facts = [card.worker or card.appearance.status, "paid", ("once", "twice")[card.payment_count - 1]]
     assert re.findall(r"\w+", card.details[0]) == re.findall(r"\w+", " ".join(facts))
 
 
@@ -216,6 +234,7 @@ def check_jobs_tab(truth: Truth) -> None:
         check(card, truth)
         shown = [texts[f"job {row} {part}"] for part in ("id", "task", "state")]
         assert shown == [card.title, card.task or "…", card.state]
+        assert texts.get(f"job {row} owner", "") == (f"on {card.worker}" if card.worker else "")
         if card.duration_s is not None:
             preposition = "after" if card.state in FINISHED_STATES else "for"
             assert texts[f"job {row} time"] == f"{preposition} {format_duration(card.duration_s)}"

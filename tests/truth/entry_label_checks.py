@@ -1,14 +1,16 @@
 """Checks of the labels of the log panel's cells, and of their hover texts."""
 
+import re
 from dataclasses import replace
 from random import Random
 
 from glassraft.gui.scene.log_grid import log_panel
-from glassraft.gui.scene.log_grid.log_labels import EntryCopies, EntryLabel, count_copies
+from glassraft.gui.scene.log_grid.log_labels import EntryCopies, EntryExpiry, EntryLabel, EntryRejection, count_copies
 from glassraft.gui.scene.log_grid.visible_logs import find_visible_logs
 from tests.truth.card_checks import find_name, read_texts
 from tests.truth.registry import check, checks, each_frame
-from tests.truth.state import TrueChange, TrueEntry, Truth
+from tests.truth.state import EXPIRY_CAUSES, TrueChange, TrueEntry, Truth
+from tests.truth.summary_checks import has_window_seen
 
 CAUSE_BY_OPERATION = {
     "Submit": "submitted",
@@ -38,8 +40,13 @@ def find_own_changes(entry: TrueEntry, truth: Truth) -> list[TrueChange]:
 @checks(EntryLabel)
 def check_entry_label(label: EntryLabel, truth: Truth) -> None:
     entry = truth.history.entries[label.log_index, label.term]
+    _check_outcomes(label, entry, truth)
     if not label.operation:
         assert label.text == "earlier entry"
+        return
+    if label.text == "report ignored":
+        assert entry.operation in ("Complete", "Fail", "Release")
+        assert not find_own_changes(entry, truth)
         return
     assert label.action == IRREGULAR_NAMES.get(entry.operation, entry.operation.lower())
     assert label.text == f"{label.action} {label.subject}".rstrip()
@@ -55,6 +62,32 @@ def check_entry_label(label: EntryLabel, truth: Truth) -> None:
         assert label.subject == _word_jobs(names)
         assert label.first_job == next(iter(names), "")
     assert not label.task or label.task == truth.changes_of(label.first_job_id)[0].task
+
+
+def _check_outcomes(label: EntryLabel, entry: TrueEntry, truth: Truth) -> None:
+    for outcome in filter(None, (label.expiry, label.rejection)):
+        assert truth.history.committed[label.log_index] is entry
+        check(outcome, truth)
+    is_applied = truth.history.committed.get(label.log_index) is entry and label.log_index <= truth.applied_index
+    if is_applied and has_window_seen(label.log_index, truth) and not truth.history.gaps:
+        assert (label.expiry is not None) == bool(_find_expiries(label.log_index, truth))
+
+
+def _find_expiries(index: int, truth: Truth) -> list[TrueChange]:
+    return [change for change in truth.history.changes_by_index.get(index, ()) if change.cause in EXPIRY_CAUSES]
+
+
+@checks(EntryExpiry)
+def check_entry_expiry(expiry: EntryExpiry, truth: Truth) -> None:
+    names = [find_name(change, truth) for change in _find_expiries(expiry.log_index, truth)]
+    assert expiry.text == f"expired {_word_jobs(names)}"
+
+
+@checks(EntryRejection)
+def check_entry_rejection(rejection: EntryRejection, truth: Truth) -> None:
+    check(rejection.first, truth)
+    entry = truth.history.committed[rejection.first.log_index]
+    assert 0 < rejection.job_count <= len(entry.arguments["items"]) - len(find_own_changes(entry, truth))
 
 
 def _name_requested_jobs(entry: TrueEntry, truth: Truth) -> list[str]:
@@ -106,6 +139,10 @@ def check_log_panel(truth: Truth) -> None:
             assert texts[f"row {id} {column} term"] in (str(term), f"t{term}")
             lines = [texts.get(f"row {id} {column} {part}", "") for part in ("command", "job")]
             wordings = [f"{label.action} {subject}".strip()]
+            if label.has_outcome:
+                assert len(indexes) == 1
+                assert re.findall(r"\w+", " ".join(lines)) == re.findall(r"\w+", " ".join(label.effects))
+                continue
             if truth.history.setting == "recorded":  # A script's cells may abbreviate, or show only the term.
                 short_subject = label.job if len(indexes) == 1 else f"+{len(indexes) - 1:,}"
                 wordings += [f"{label.action} {short_subject}", label.job, ""]
@@ -117,3 +154,10 @@ def _check_gap(truth: Truth, id: int, indexes: range) -> None:
     entries = [truth.entry(id, index) for index in indexes]
     assert len({entry.term for entry in entries}) == 1
     assert not {entry.operation for entry in entries} & {"Noop", "Configuration", *CAUSE_BY_OPERATION}
+    for entry in entries:
+        if (
+            entry.log_index <= truth.applied_index
+            and has_window_seen(entry.log_index, truth)
+            and not truth.history.gaps
+        ):
+            assert truth.history.committed[entry.log_index] is not entry or not _find_expiries(entry.log_index, truth)

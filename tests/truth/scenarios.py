@@ -24,6 +24,7 @@ from tests.truth.past_event_checks import check_past_events
 from tests.truth.recording import Recorder
 from tests.truth.runs import check_frame, check_logs
 from tests.truth.state import History
+from tests.truth.worker_lecture import follow_hints_about_workers
 
 UNSERVED_JOB = {"task": "resize", "queue": "unserved"}
 
@@ -45,6 +46,18 @@ SCRIPTS = {
     "crashed worker": (
         "cluster 3 leader=n1; propose n1 a; take worker n1; crash worker; wait 3; heartbeat n1; take worker n1"
     ),
+    "two payments": (
+        "cluster 3 leader=n1; propose n1 a; take w1 n1; pay w1 n1; pause w1; wait 3; heartbeat n1; "
+        "take w2 n1; pay w2 n1 idempotent=on; resume w1; complete w1 n1; crash w2"
+    ),
+    "late renewal": "cluster 3 leader=n1; propose n1 a; take w1 n1; wait 3; heartbeat n1; extend w1 n1",
+    "paid twice and once": (
+        "cluster 3 leader=n1; propose n1 a b; take w1 n1; pay w1 n1; take w2 n1; pay w2 n1 idempotent=on; crash w1 w2; "
+        "restart w1; wait 3; heartbeat n1; take w1 n1; pay w1 n1; take w2 n1; pay w2 n1 idempotent=on; complete w1 n1"
+    ),
+    "lease without a leader": "cluster 3 leader=n1; propose n1 a; take w1 n1; cut n1; crash n1; heal; timeout n2",
+    "retry": "cluster 3 leader=n1; propose n1 a; take w1 n1; fail w1 n1; run 2; take w2 n1; complete w2 n1",
+    "idle worker": "cluster 3 leader=n1; workers w1; pause w1; resume w1; crash w1; restart w1",
     "reads": "cluster 3 leader=n1; read n1 r; propose n1 a b; read n1 r; read n2 r; cut n1; read n1 r",
     "lease read": "cluster 3 leader=n1 check_quorum=on leases=on; propose n1 a; heartbeat n1; cut n1; read n1 r",
     "duplicate": "cluster 3 leader=n1; submit client n1 a; again client n1; again client n2",
@@ -71,11 +84,6 @@ SCRIPTS_WITHOUT_FRAME_CHECKS = {
     "rejoin": "cluster 3 leader=n1; damage n2 raft lost_file; scrub n2; run 2",
     "refused repair": "cluster 1 leader=n1; damage n1 raft lost_file; scrub n1",
     "lost entries": "cluster 3 leader=n1; copy n2; propose n1 a; crash n2; restore n2; restart n2; heartbeat n1",
-    "two payments": (
-        "cluster 3 leader=n1; propose n1 a; take w1 n1; pay w1 n1; pause w1; wait 3; heartbeat n1; "
-        "take w2 n1; pay w2 n1 idempotent=on; resume w1; complete w1 n1; crash w2"
-    ),
-    "late renewal": "cluster 3 leader=n1; propose n1 a; take w1 n1; wait 3; heartbeat n1; extend w1 n1",
     "wiped disk": "cluster 3 leader=n1; empty n2",
     "two votes": "cluster 3 broken=votes-twice; hold * -> *; timeout n1 n3; release n1 -> n2; release n3 -> n2",
 }
@@ -198,6 +206,7 @@ SCENARIOS: dict[str, Callable[[], None]] = {
     "waiting submission": submit_without_a_majority,
     "full disk": fill_disk_of_follower,
     "purge": purge_jobs,
+    "hints about workers": follow_hints_about_workers,
     "timer ends a hold": partial(hold_entry_until, "timer"),
     "time limit ends a hold": partial(hold_entry_until, "hold_limit"),
 }

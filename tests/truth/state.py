@@ -6,9 +6,11 @@ from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property
+from itertools import pairwise
 from typing import Any, Literal, NamedTuple
 
 from glassraft.gui.scene import RenderContext
+from glassraft.jobqueue.commands.records import Renewal
 from glassraft.raft.messages import Message
 from glassraft.replica.loop_inputs import RequestResult
 
@@ -91,6 +93,9 @@ ERROR_BY_FAILURE_KIND = {
     "crash": "the job's process died (secret)",
 }
 """The errors that the simulated worker reports besides exceptions."""
+
+
+EXPIRY_CAUSES = ("lease_expired", "never_started")
 
 
 class TrueChange(NamedTuple):
@@ -320,6 +325,19 @@ class Truth:
             job = next((id for id, each in changes.items() if each[0].task == job), job)
         applied_index = self.applied_index
         return [change for change in changes.get(job, ()) if change.log_index <= applied_index]
+
+    def payment_notes_of(self, job: str) -> dict[int, str]:
+        """Return the progress note about payments that each attempt of a job has sent in a renewal, by token."""
+        notes = {}
+        for claim, ending in pairwise([*self.changes_of(job), None]):
+            if claim.cause != "taken":
+                continue
+            end = ending.log_index if ending else self.applied_index + 1
+            for entry in map(self.history.committed.get, range(claim.log_index, end)):
+                for renewal in map(Renewal.from_wire, entry.arguments["items"] if entry.operation == "Extend" else ()):
+                    if (renewal.job, renewal.token) == (claim.job, claim.log_index) and renewal.progress:
+                        notes[renewal.token] = renewal.progress[1]
+        return notes
 
     def changes_in(self, first: int, last: int) -> list[TrueChange]:
         """Return the changes that the committed entries from `first` to `last` cause."""

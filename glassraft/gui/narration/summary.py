@@ -21,8 +21,8 @@ from glassraft.gui.model.replication_rounds import REQUESTS_BY_OPERATION
 from glassraft.gui.model.submissions import Submission
 from glassraft.gui.narration.job_summary import describe_job, is_slowed_job_of_previous_leader
 from glassraft.gui.narration.submission_steps import is_retry_expected, name_created_job
-from glassraft.gui.narration.worker_text import describe_workers
 from glassraft.gui.narration.worker_summary import explain_sharing, explain_stopped_lease_time, explain_workers
+from glassraft.gui.narration.worker_text import describe_workers
 from glassraft.gui.statements import leadership_statements as leadership
 from glassraft.gui.statements import replication_statements as replication
 from glassraft.gui.statements.leader_change_statements import LeaderSteppedDown

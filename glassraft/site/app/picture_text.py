@@ -6,7 +6,6 @@ from itertools import groupby
 from glassraft.gui.drawing.shapes import Text
 from glassraft.gui.narration.configurations import find_voters_to_show
 from glassraft.gui.narration.summary import describe_cluster
-from glassraft.gui.narration.worker_text import describe_workers
 from glassraft.gui.pages.broken_rule_comparison import BrokenRuleComparisonPage
 from glassraft.gui.scene.overlays.events_card import EventsCard
 from glassraft.gui.scene.side_tabs.tabs import TAB_BAR_BOTTOM_Y
@@ -36,7 +35,7 @@ def _describe_nodes(window: MainWindow) -> Sequence[str]:
     model = window.playback.model
     views = find_voters_to_show(model, is_lesson=isinstance(window, LessonWindowBase))
     voters = [f"n{view.node} counts the {view.text}." for view in views]
-    return [*describe_cluster(model), *voters, *describe_workers(model)]
+    return [*describe_cluster(model), *voters]
 
 
 def find_picture_language(window: object) -> str:
