@@ -18,7 +18,7 @@ def mask_numbers(text):
 def test_quoted_lines_have_the_wording_of_the_logs():
     wordings = mask_numbers(EXAMPLES_FILE.read_text("utf-8") + StartFailed(1, 1, "", "").text)
     quoted = re.findall(r"`([^`]+)` \|$", SECTION, re.MULTILINE)
-    assert len(quoted) == 11
+    assert len(quoted) == 15
     assert [line for line in quoted if mask_numbers(line) not in wordings] == []
 
 

@@ -110,7 +110,7 @@ def test_entries_that_were_applied_together_are_not_given_each_others_jobs():
 
     causes = [[2, 1, "submitted", "pi"], [3, 2, "submitted", "pi"], [4, 2, "taken", "w"], [5, 1, "taken", "w"]]
     script.events[-1]["causes"] = causes
-    cells = ["submit job 2 pi", "submit 2 jobs", "claim 2 jobs", "claim job 3.1", "done no job"]
+    cells = ["submit job 2 pi", "submit 2 jobs", "claim 2 jobs", "claim job 3.1", "report ignored"]
     assert read_cells(load(script))[1:] == cells
 
 

@@ -63,5 +63,7 @@ def check_that_simple_view_draws_its_statements(truth: Truth) -> None:
             rows = len(wrap_text(event.text, font, width, truth.context.measure))
             short_rows = len(wrap_text(event.short_text, font, width, truth.context.measure))
             check_drawn(shapes, f"event {number}", event.short_text if short_rows < rows else event.text)
+        note = statements.pop("note")
         for key, statement in statements.items():
-            check_drawn(shapes, key, "" if statement is None else statement.text)
+            parts = statement, note if key == "explanation" else None
+        check_drawn(shapes, key, " ".join(each.text for each in parts if each is not None))

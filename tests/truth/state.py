@@ -335,8 +335,9 @@ class Truth:
             end = ending.log_index if ending else self.applied_index + 1
             for entry in map(self.history.committed.get, range(claim.log_index, end)):
                 for renewal in map(Renewal.from_wire, entry.arguments["items"] if entry.operation == "Extend" else ()):
-                    if (renewal.job, renewal.token) == (claim.job, claim.log_index) and renewal.progress:
-                        notes[renewal.token] = renewal.progress[1]
+                    _, note = renewal.progress or (None, None)
+                    if note and (renewal.job, renewal.token) == (claim.job, claim.log_index):
+                        notes[renewal.token] = note
         return notes
 
     def changes_in(self, first: int, last: int) -> list[TrueChange]:

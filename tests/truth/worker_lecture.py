@@ -21,7 +21,7 @@ from tests.truth.runs import check_frame
 from tests.truth.state import History
 from tests.truth.viewings import Viewing
 
-MAX_DURATION_S = 400.0
+MAX_DURATION_S = 200.0
 
 EXPECTED_STORY = [
     said.LeaseDraining,

@@ -202,6 +202,12 @@ def _has_old_token(truth: Truth, worker: str) -> bool:
     return snapshot.state == "paused" and _find_setback(find_changes(snapshot.job, truth)).cause in EXPIRY_CAUSES
 
 
+def _was_resumed_after_expiry(truth: Truth, worker: str) -> bool:
+    changes = truth.changes_in(1, truth.applied_index)
+    lost = [_find_claim(truth.changes_of(each.job), each.log_index) for each in changes if each.cause in EXPIRY_CAUSES]
+    return _list_changes(worker, truth)[-1] == "resume" and any(claim.worker == worker for claim in lost)
+
+
 def _has_spare_node(truth: Truth) -> bool:
     return len(truth.reachable_from(truth.leader.id)) > truth.majority
 
@@ -209,6 +215,13 @@ def _has_spare_node(truth: Truth) -> bool:
 CONDITIONS_BY_PATTERN: dict[str, Callable[..., bool]] = {
     r"Watch job (\S+)'s lease run out": _is_lease_draining,
     r"Watch a worker claim job (\S+) again": _can_be_claimed_again,
+    r"Watch a worker claim job (\S+)": lambda truth, job: (
+        find_changes(job, truth)[-1].after == "ready" and _has_running_worker(truth)
+    ),
+    r"Watch job (\S+) until it finishes": lambda truth, job: (
+        find_changes(job, truth)[-1].after in ("running", "scheduled")
+    ),
+    r"Watch (\S+) use its old token": _was_resumed_after_expiry,
     r"Watch job (\S+) reach its payment": _is_payment_due,
     r"Submit a job, and then (?:kill|pause) its worker": _has_running_worker,
     r"Click (\S+) to kill it before job (\S+) finishes": lambda truth, worker, job: _is_running(truth, job, worker),

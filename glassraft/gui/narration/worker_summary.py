@@ -30,15 +30,16 @@ def explain_workers(model: ClusterModel, since: float) -> Statement | None:
     change = model.worker_changes.latest
     if change is not None and (change.at <= max(since, submitted_at) or model.now > change.at + CHANGE_DISPLAY_S):
         change = None
-    if story := _explain_latest_setback(model, since, submitted_at, 0.0 if change is None else change.at):
+    story = _explain_latest_setback(model, since, submitted_at, 0.0 if change is None else change.at)
+    is_burst = job is not None and job.submitted_at in find_bursts(model.metrics.jobs.values())
+    sharing = explain_sharing(model) if is_burst and model.workers.lease_count else None
+    if story is not None and not (sharing and isinstance(story, said.JobRetried)):  # One retry is a detail of a burst.
         return story
     if change is not None and (job is None or job.changed_at < change.at):
         return said.WorkerNews(change)
     if job is None or job.changed_at <= since:
         return None
-    if model.workers.lease_count and job.submitted_at in find_bursts(model.metrics.jobs.values()):
-        return explain_sharing(model)
-    return _explain_first_payment(model, job)
+    return sharing or _explain_first_payment(model, job)
 
 
 def find_bursts(jobs: Iterable[RecentJob]) -> list[float]:

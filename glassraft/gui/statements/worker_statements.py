@@ -220,7 +220,7 @@ class PaymentsCompared(Statement):
     def text(self) -> str:
         one, other = self.repeated.job, self.skipped.job
         start = f"Jobs {one} and {other} ran again after their leases expired."
-        return f"{start} Job {one} paid again. Job {other} is idempotent: it found its payment and skipped it."
+        return f"{start} Job {one} paid again. Job {other} found its payment and skipped it: its task is idempotent."
 
 
 @dataclass(frozen=True, slots=True)

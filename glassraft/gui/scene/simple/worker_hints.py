@@ -8,16 +8,20 @@ import signal
 from collections.abc import Sequence
 from dataclasses import dataclass
 from enum import Enum
+from typing import Final
 
 from glassraft.gui.model.attempt_facts import find_own_payment
 from glassraft.gui.model.cluster_model import ClusterModel
 from glassraft.gui.model.recent_jobs import RecentJob
 from glassraft.gui.model.workers import Worker
 from glassraft.gui.narration.job_cards import SHORT_NAMES_BY_PAYMENT_TASK
-from glassraft.gui.narration.worker_summary import find_bursts, find_draining_lease
+from glassraft.gui.narration.worker_summary import CHANGE_DISPLAY_S, find_bursts, find_draining_lease
 from glassraft.gui.scene.render_context import RenderContext
 from glassraft.jobqueue.states import READY, RUNNING, SCHEDULED
 from glassraft.narration.statement import Statement
+
+MAX_AWAITED_CLAIM_S: Final = 30.0
+"""Seconds after which a job that is still ready is probably in a queue that no worker serves."""
 
 
 class WorkerStep(Enum):
@@ -25,6 +29,9 @@ class WorkerStep(Enum):
 
     WATCH_LEASE = "Watch job {job}'s lease run out."
     WATCH_CLAIM = "Watch a worker claim job {job} again."
+    WATCH_FIRST_CLAIM = "Watch a worker claim job {job}."
+    WATCH_JOB = "Watch job {job} until it finishes."
+    WATCH_FENCING = "Watch {worker} use its old token."
     WATCH_PAYMENT = "Watch job {job} reach its payment."
     SUBMIT_AND_KILL = "Submit a job, and then kill its worker."
     KILL = "{click} {worker} to kill it before job {job} finishes."
@@ -66,7 +73,7 @@ def continue_experiment(context: RenderContext) -> WorkerHint | None:
     lost = next((job for job in queued if job.setback is not None and job.setback.is_expiry), None)
     if lost is not None and _list_workers(model, "running"):
         return WorkerHint(WorkerStep.WATCH_CLAIM, job=lost.name)
-    return _follow_payment(context, jobs) or _choose_recovery(context)
+    return _follow_resumption(model) or _follow_payment(context, jobs) or _choose_recovery(context)
 
 
 def has_begun(model: ClusterModel) -> bool:
@@ -78,6 +85,17 @@ def suggest_experiment(context: RenderContext, *, can_replace_leader: bool) -> W
     model = context.model
     if not context.does_click_kill_worker or not _list_workers(model, "running"):
         return None
+    hint = _choose_untried_experiment(context, can_replace_leader=can_replace_leader)
+    job = model.metrics.latest_job
+    if hint is None or hint.job is not None or job is None or (job.setback is not None and job.setback.is_expiry):
+        return hint
+    if job.state == READY and model.now < job.changed_at + MAX_AWAITED_CLAIM_S:  # One job is enough at a time.
+        return WorkerHint(WorkerStep.WATCH_FIRST_CLAIM, job=job.name)
+    is_unfinished = job.state == RUNNING or (job.state == SCHEDULED and job.setback is not None)
+    return WorkerHint(WorkerStep.WATCH_JOB, job=job.name) if is_unfinished else hint
+
+
+def _choose_untried_experiment(context: RenderContext, *, can_replace_leader: bool) -> WorkerHint | None:
     present = context.latest_cluster_model
     payments = present.workers.payments.values()
     has_menu = context.features.can_submit_samples
@@ -103,6 +121,19 @@ def _can_pause(context: RenderContext) -> bool:
     return context.playground_step is not None or hasattr(signal, "SIGSTOP")
 
 
+def _follow_resumption(model: ClusterModel) -> WorkerHint | None:
+    change = model.worker_changes.latest
+    if change is None or change.kind != "resume" or model.now > change.at + CHANGE_DISPLAY_S:
+        return None
+    is_due = any(each.short_name == change.worker and _has_lost_lease(each) for each in _list_workers(model, "running"))
+    return WorkerHint(WorkerStep.WATCH_FENCING, change.worker) if is_due else None
+
+
+def _has_lost_lease(worker: Worker) -> bool:
+    """Return whether a worker's last attempt ended with an expiry, and its token has not been rejected yet."""
+    return any(each.outcome == "expired" for each in worker.endings[-1:])
+
+
 def _follow_payment(context: RenderContext, jobs: Sequence[RecentJob]) -> WorkerHint | None:
     """Wait for a running sample task to pay, and then invite the kill of its first worker."""
     payers = [job for job in jobs if job.state == RUNNING and _is_payment(job)]
@@ -126,7 +157,7 @@ def _choose_recovery(context: RenderContext) -> WorkerHint | None:
             continue
         if worker.state == "killed":
             return WorkerHint(WorkerStep.RESTART, worker.short_name)
-        has_old_token = any(each.outcome == "expired" for each in worker.endings[-1:])
+        has_old_token = _has_lost_lease(worker)
         return WorkerHint(WorkerStep.RESUME_WITH_OLD_TOKEN if has_old_token else WorkerStep.RESUME, worker.short_name)
     return None
 
