@@ -15,7 +15,6 @@ RECENT_CLAIM_S: Final = 5.0
 """Seconds for which a claim makes a worker count as busy, because short jobs leave it without a lease in between."""
 
 MIN_BURST_JOBS: Final = 4
-BURST_SPREAD_S: Final = 1.0
 
 CHANGE_DISPLAY_S: Final = 10.0
 """Seconds for which the change of a worker's process is the news, if it affects no job."""
@@ -31,7 +30,7 @@ def explain_workers(model: ClusterModel, since: float) -> Statement | None:
     if change is not None and (change.at <= max(since, submitted_at) or model.now > change.at + CHANGE_DISPLAY_S):
         change = None
     story = _explain_latest_setback(model, since, submitted_at, 0.0 if change is None else change.at)
-    is_burst = job is not None and job.submitted_at in find_bursts(model.metrics.jobs.values())
+    is_burst = job is not None and job.entry_index in find_bursts(model.metrics.jobs.values())
     sharing = explain_sharing(model) if is_burst and model.workers.lease_count else None
     if story is not None and not (sharing and isinstance(story, said.JobRetried)):  # One retry is a detail of a burst.
         return story
@@ -42,11 +41,11 @@ def explain_workers(model: ClusterModel, since: float) -> Statement | None:
     return sharing or _explain_first_payment(model, job)
 
 
-def find_bursts(jobs: Iterable[RecentJob]) -> list[float]:
-    """Return the times of the submissions that closely followed several others."""
-    times = sorted(job.submitted_at for job in jobs if job.submitted_at is not None)
-    spans = zip(times, times[MIN_BURST_JOBS - 1 :], strict=False)
-    return [last for first, last in spans if last - first <= BURST_SPREAD_S]
+def find_bursts(jobs: Iterable[RecentJob]) -> list[int]:
+    """Return the log indexes of the submissions that had several jobs, or that directly followed several others."""
+    indexes = sorted(job.entry_index for job in jobs if job.entry_index is not None)
+    spans = zip(indexes, indexes[MIN_BURST_JOBS - 1 :], strict=False)
+    return [last for first, last in spans if last - first < MIN_BURST_JOBS]
 
 
 def find_draining_lease(model: ClusterModel) -> said.LeaseDraining | None:
