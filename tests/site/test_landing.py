@@ -248,6 +248,6 @@ def test_worker_is_drawn_from_the_start_and_leaves_the_legend_its_place():
     with open_landing() as landing:
         width, height = SIZES_BY_NAME["first-picture"]
         landing.visitor.page.send("resize", width=width, height=height)
-        landing.run_for(0.5)
+        landing.read()
         shapes = landing.window.panels.display_lists["cluster"].shapes
-        assert {"worker w1", "election timer"} <= {each.text for each in shapes if isinstance(each, Text)}
+        assert {"worker w1", "RequestVote"} <= {each.text for each in shapes if isinstance(each, Text)}
