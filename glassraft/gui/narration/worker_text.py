@@ -42,7 +42,7 @@ def are_all_leases_known(model: ClusterModel) -> bool:
 def choose_attempts(model: ClusterModel, worker: Worker, count: int, *, is_busy: bool) -> Sequence[Lease | Ending]:
     """Return the attempts to show: a new rejection, the leases, and then the attempts that ended last.
 
-    Among the leases, those of jobs that have paid come first.
+    Among the leases, those of jobs that have paid come first. An ordinary success is shown only on its own.
     """
     leases, endings = worker.leases, worker.endings[::-1]
     if is_busy:
@@ -54,7 +54,9 @@ def choose_attempts(model: ClusterModel, worker: Worker, count: int, *, is_busy:
     if count == 1 and leases:
         since = max(since, leases[0].claimed_at)
     urgent = [each for each in endings if each.outcome == "rejected" and each.at > since][:1]
-    return [*urgent, *leases[:count], *(each for each in endings if each not in urgent)][:count]
+    notable = [each for each in endings if each not in urgent and (each.outcome != "completed" or each.job in payments)]
+    attempts: list[Lease | Ending] = [*urgent, *leases[:count], *notable]
+    return attempts[:count] or endings[:1]
 
 
 def find_payment(model: ClusterModel, attempt: Lease | Ending) -> records.Payment | None:
@@ -67,7 +69,8 @@ def find_payment(model: ClusterModel, attempt: Lease | Ending) -> records.Paymen
 
 def word_payment(payment: records.Payment) -> Sequence[str]:
     text = {1: "paid once", 2: "paid twice"}.get(payment.count, f"paid {payment.count:,} times")
-    return (f"still {text}", text) if payment.skipped else (text,)
+    short = f"paid {payment.count:,}x"
+    return (f"still {text}", text, short) if payment.skipped else (text, short)
 
 
 def word_state(worker: Worker, *, are_leases_known: bool, can_click: bool, is_frozen: bool = False) -> Sequence[str]:

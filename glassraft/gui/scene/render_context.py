@@ -45,7 +45,6 @@ class WindowCapabilities:
     has_started_nodes: bool = False
     """Whether the nodes were started after the window had opened. One that has no events yet is then starting."""
     can_control_workers: bool = False
-    can_add_worker: bool = False
     can_submit_samples: bool = False
     """Whether the window has the menu of sample jobs."""
 

@@ -228,7 +228,7 @@ class MainWindow(ClusterWindowBase):
                 self.view.worker_page += 1
             case header.SAMPLE_JOBS_TARGET:
                 items = menus.sample_job_menu_items(self.submit_sample_job, self.press_key)
-                self.panels.open_menu(menus.with_window_shortcuts(items, self.key_bindings), event)
+                self.panels.open_menu_below(menus.with_window_shortcuts(items, self.key_bindings), event)
             case ("flight", str(message)):
                 self._open_message_card(message, target)
             case ("link", int(one), int(other)) if event.button == "right":

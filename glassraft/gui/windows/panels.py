@@ -147,6 +147,15 @@ class WindowPanels:
             beside = beside._replace(x0=beside.x0 - width, x1=beside.x0 - width)
         self._surface.show_menu(items, pointer.panel, beside)
 
+    def open_menu_below(self, items: Sequence[MenuItem], pointer: PointerEvent) -> None:
+        """Open a menu below the button that was clicked, so that it covers none of its neighbours."""
+        button = next(
+            area for area in self.clickable_areas[pointer.panel] if area.region.contains(pointer.x, pointer.y)
+        )
+        x, _, _, bottom = _bounding_box(button)
+        y = bottom + 2 * POPUP_GAP_PX
+        self._surface.show_menu(items, pointer.panel, Box(x - POPUP_GAP_PX, y, x - POPUP_GAP_PX, y))
+
     @property
     def max_overlay_width(self) -> float:
         return self._surface.size[0] - layout.WINDOW_MARGIN

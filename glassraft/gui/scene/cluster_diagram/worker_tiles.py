@@ -91,7 +91,8 @@ def hover_hint(context: RenderContext) -> str:
 
 
 def _has_add_button(context: RenderContext) -> bool:
-    return context.features.can_add_worker and context.lesson_runner is None
+    """Return whether there is such a button. It stays while it would be rejected, so that the tiles do not move."""
+    return context.features.can_control_workers and context.lesson_runner is None
 
 
 def _can_click(context: RenderContext, worker: Worker) -> bool:
@@ -206,14 +207,14 @@ class _TilePainter:
         yield Text(f"{key} token", x, y, token, ink, self._font)
         below, right = y + self._style.line_height, self._right
         if payment := worker_text.find_payment(context.model, attempt):
-            wordings = worker_text.word_payment(payment)
             room = right - x - context.measure(token, self._font) - WORD_GAP
-            text = self._choose(wordings, "strong", room)
+            room_below = right - self._left - self._measure_second_line(attempt) - WORD_GAP
+            text = self._choose(worker_text.word_payment(payment), "strong", max(room, room_below))
             width = context.measure(text, "strong")
             colour = theme.violation_colour if payment.count > 1 else theme.success
             if width <= room:
                 yield Text(f"{key} payment", right, y, text, colour, "strong", "e")
-            elif right - width - WORD_GAP - self._left >= self._measure_second_line(attempt):
+            elif width <= room_below:
                 yield Text(f"{key} payment", right, below, text, colour, "strong", "e")
                 right -= width + WORD_GAP
         if isinstance(attempt, Lease):
