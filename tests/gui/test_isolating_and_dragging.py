@@ -96,4 +96,4 @@ def test_loop_neither_fires_a_timer_nor_opens_a_menu(simulated, inset):
     ring = find_region(simulated, "timer", 1)
     drag_around_n1(simulated, (ring.x - ring.outer + inset, ring.y))
     assert not simulated.screen.menu_items()
-    assert simulated.playground.script_lines()[2:] == [f"cut n1 | n{id}" for id in (2, 3, 4, 5)]
+    assert simulated.playground.script_lines()[3:] == [f"cut n1 | n{id}" for id in (2, 3, 4, 5)]

@@ -56,7 +56,7 @@ def test_find_lesson_returns_file_for_number(number: int, part: int, file: str) 
 
 
 @pytest.mark.parametrize(
-    ("number", "part", "why"), [(0, 1, "1 to 23, 81 to 88"), (24, 1, "1 to 23, 81 to 87"), (5, 3, "1 to 2")]
+    ("number", "part", "why"), [(0, 1, "1 to 23, 81 to 88"), (24, 1, "1 to 23, 81 to 88"), (5, 3, "1 to 2")]
 )
 def test_unknown_lesson_or_part_raises_config_error(number: int, part: int, why: str) -> None:
     with pytest.raises(ConfigError, match=why):

@@ -141,7 +141,7 @@ def build_figure_8(user: PlaygroundUser) -> None:
 def test_figure_8_is_built_by_clicks_and_its_link_opens_in_a_new_profile(page, chromium, site_url):
     go(page, PAUSED_PLAYGROUND, "playground")
     entries = page.evaluate("history.length")
-    with closing(Playground.with_node_count(5)) as mirror:
+    with closing(Playground(["cluster 5 batch=1 heartbeat=0.25", "hold * -> *"])) as mirror:
         build_figure_8(PlaygroundUser(page, mirror))
     page.locator("#copy-link").evaluate(REMEMBER_NEXT_LABEL)
     page.get_by_role("button", name="Copy link").click()
