@@ -19,7 +19,10 @@ def write_plot(name: str, source: str, directory: Path) -> list[list[str]]:
 
 SCRIPTS = {
     "tests.docs.packet_loss_run": (["packet-loss.md", "packet-loss.png"], {"run_experiment": write_plot}),
-    "tests.gui.labelled_window": (["window.png"], {"write_image": lambda file, *_: file.touch()}),
+    "tests.gui.labelled_window": (
+        ["window.png", "workers-of-a-payment.png"],
+        {"write_image": lambda file, *_: file.touch()},
+    ),
     "tests.gui.readme_animation": (
         ["job-survives.gif"],
         {"record": lambda *_: None, "render_frames": lambda _: [], "save_gif": lambda _, file: file.touch()},

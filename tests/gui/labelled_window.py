@@ -1,12 +1,14 @@
-"""Render the picture of docs/window.md: the simple view after a submission, with a number on each panel.
+"""Render the pictures of docs/window.md: the simple view with a number on each panel, and the workers of a payment.
 
     python -m tests.gui.labelled_window --out docs
 
-This is a script, not a test. It replays a stored recording, needs no display, and takes its fonts from matplotlib.
+This is a script, not a test. It replays a stored recording and a scenario, needs no display, and takes its fonts from
+matplotlib.
 """
 
 import argparse
 from collections.abc import Sequence
+from contextlib import closing
 
 import matplotlib as mpl
 
@@ -16,10 +18,13 @@ from glassraft.gui.drawing.layout import Box, simplify_layout
 from glassraft.gui.drawing.shapes import Circle, DisplayList, Text, TextWidthFunction
 from glassraft.gui.drawing.theme import LIGHT_THEME
 from glassraft.gui.export.screenshot import write_image
-from glassraft.gui.view_state import LEGEND_PARTS
+from glassraft.gui.playback.playground_state import PlaygroundDisplayState
+from glassraft.gui.scene import RenderContext, draw_panel
+from glassraft.gui.scene.render_context import WindowCapabilities
+from glassraft.gui.view_state import LEGEND_PARTS, ViewState
+from glassraft.playground.playground import Playground
 from tests.gui.simulated_viewing import watch_submission
 
-FILE_NAME = "window.png"
 SIZE = 1200, 680
 AFTER_SUBMISSION_S = 7.0
 LABELLED_PANELS = ("cluster", "tabs", "queue", "logs")
@@ -27,6 +32,21 @@ LABELLED_PANELS = ("cluster", "tabs", "queue", "logs")
 LABEL_RADIUS = 15
 LABEL_INSET = 19
 LABEL_COLOUR = "#c2185b"
+
+WORKERS_SIZE = 640, 420
+WORKERS_SCRIPT = (
+    *("cluster 3 leader=n1", "workers w1 w2", "propose n1 a", "take w1 n1 lease=10", "pay w1 n1", "crash w1"),
+    *(
+        "wait 11",
+        "heartbeat n1",
+        "wait 3",
+        "heartbeat n1",
+        "take w2 n1 lease=10",
+        "pay w2 n1",
+        "wait 3",
+        "heartbeat n1",
+    ),
+)
 
 
 def add_label(panel: DisplayList, box: Box, number: int) -> DisplayList:
@@ -51,14 +71,28 @@ def draw_window(measure: TextWidthFunction) -> list[tuple[Box, DisplayList]]:
     return [(boxes[name], panel) for name, panel in panels.items()]
 
 
+def draw_workers(measure: TextWidthFunction) -> list[tuple[Box, DisplayList]]:
+    with closing(Playground(WORKERS_SCRIPT)) as playground:
+        model = PlaygroundDisplayState(playground).model
+    view = ViewState(shows_details=False, revealed=set(LEGEND_PARTS))
+    features = WindowCapabilities(is_live=False, can_control_workers=True)
+    context = RenderContext(model, view, LIGHT_THEME, measure, *WORKERS_SIZE, features=features)
+    return [(Box(0, 0, *WORKERS_SIZE), draw_panel("cluster", context))]
+
+
 def main(arguments: Sequence[str] | None = None) -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     add_out_option(parser)
-    output = parser.parse_args(arguments).out / FILE_NAME
-    output.parent.mkdir(parents=True, exist_ok=True)
+    directory = parser.parse_args(arguments).out
+    directory.mkdir(parents=True, exist_ok=True)
     typeface.FONT_DIRECTORIES = (mpl.get_data_path(),)  # type: ignore[misc, assignment]
-    write_image(output, "Glassraft", SIZE, LIGHT_THEME, draw_window)
-    print(f"{output}: {output.stat().st_size // 1000} kB")
+    for name, size, draw in (
+        ("window.png", SIZE, draw_window),
+        ("workers-of-a-payment.png", WORKERS_SIZE, draw_workers),
+    ):
+        output = directory / name
+        write_image(output, "Glassraft", size, LIGHT_THEME, draw)
+        print(f"{output}: {output.stat().st_size // 1000} kB")
 
 
 if __name__ == "__main__":

@@ -37,7 +37,12 @@ KILL_DETECTION_DELAY_S = 0.06
 MAX_SILENCE_S = 5.0
 
 ALL_CAPABILITIES = WindowCapabilities(
-    can_submit=True, can_fault_links=True, can_add_node=True, has_lessons=True, can_open_playground=True
+    can_submit=True,
+    can_fault_links=True,
+    can_add_node=True,
+    has_lessons=True,
+    can_open_playground=True,
+    can_submit_samples=True,
 )
 
 
