@@ -69,6 +69,14 @@ def test_renewals_share_a_gap_and_move_no_cell():
     assert [kind for kind, _, _ in place_cells(1)] == ["entries", "entries", "entries", "gap"]
 
 
+def test_uncommitted_renewal_scrolls_nothing_at_any_width():
+    script = f"{EXPIRED}; take w2 n1; propose n1 b c; extend w2 n1; heartbeat n1"
+    before, during = show(script), show(f"{script}; hold n1 -> *; extend w2 n1")
+    for width in range(450, 650, 4):
+        first, second = (find_visible_logs(replace(each, width=width)).columns[0] for each in (before, during))
+        assert first == second
+
+
 def test_only_the_expiry_and_the_rejection_have_their_own_explanations():
     model = show(f"{RESUMED}; complete w1 n1").model
     _, _, claim, expiry, _, rejection = (explain_entry_outcome(model, 1, index) for index in range(1, 7))

@@ -49,5 +49,8 @@ def check_payment(statement: PaymentReported, truth: Truth) -> None:
 def check_worker_process(statement: WorkerChanged, truth: Truth) -> None:
     assert not truth.subject
     assert not statement.reason
+    if truth.history.setting == "landing":  # It has no script, and only starts its one worker.
+        assert (statement.worker, statement.kind) == ("w1", "start")
+        return
     commands = [line.split()[0] for line in truth.history.script if statement.worker in line.split()]
     assert commands if statement.kind == "start" else COMMAND_BY_KIND[statement.kind] in commands

@@ -54,7 +54,7 @@ def find_draining_lease(model: ClusterModel) -> said.LeaseDraining | None:
         oldest = next(iter(worker.leases_by_job.values()), None)
         if oldest is None or not (oldest.is_orphaned or worker.state == "paused"):
             continue
-        cause = model.worker_changes.find_fault(worker.name) or "restart"
+        cause: said.WorkerChangeKind = model.worker_changes.find_fault(worker.name) or "restart"
         count = sum(cause != "restart" or lease.is_orphaned for lease in worker.leases)
         return said.LeaseDraining(worker.short_name, cause, oldest.name, count)
     return None
@@ -94,8 +94,8 @@ def _explain_latest_setback(
     the change of a worker at `changed_at`.
     """
     jobs = model.metrics.jobs
-    setbacks = [(job.setback, job) for job in jobs.values() if job.setback is not None]
-    setback, job = max(setbacks, key=lambda each: each[0].log_index, default=(None, None))
+    job = max(jobs.values(), key=_find_index_of_setback, default=None)
+    setback = None if job is None else job.setback
     rejection = _find_latest_rejection(model)
     if rejection is not None and (setback is None or rejection.index >= setback.log_index):
         is_news = rejection.ts > max(since, submitted_at, changed_at)
@@ -107,6 +107,10 @@ def _explain_latest_setback(
     if active_at <= since or (job.finished_at is not None and active_at < changed_at):
         return None
     return _explain_payments(model, job, jobs.values()) or _explain_rerun(model, job, setback)
+
+
+def _find_index_of_setback(job: RecentJob) -> int:
+    return 0 if job.setback is None else job.setback.log_index
 
 
 def _find_latest_rejection(model: ClusterModel) -> records.Rejected | None:

@@ -233,8 +233,8 @@ def _place_columns(
     placed: list[Column] = []
     x = cells.left
     for kind, indexes in _list_columns(columns, pinned, first):
-        # The newest entry leaves room for a gap, so that the view does not scroll for bookkeeping.
-        limit = right if kind == "gap" else right - GAP_WIDTH - COLUMN_SPACING
+        # The newest entry leaves room for a committed gap and an uncommitted one, so that renewals scroll nothing.
+        limit = right if kind == "gap" else right - 2 * (GAP_WIDTH + COLUMN_SPACING)
         span = wide_span if kind == "entries" and indexes.start in columns.wide else 1
         end = x + span * (widths[kind] + COLUMN_SPACING) - COLUMN_SPACING
         if placed and end > limit:

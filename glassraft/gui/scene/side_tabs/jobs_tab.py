@@ -81,7 +81,8 @@ def _draw_job_rows(context: RenderContext, shown: Sequence[JobCard]) -> Iterator
         yield Text(
             f"{key} state", state_x, y, job.state, theme.ink if strong else theme.muted, "strong" if strong else "body"
         )
-        right, duration = context.width - 17, _format_job_duration(job)
+        right = context.width - 17
+        duration = _format_job_duration(job)
         if extra := job.owner_and_payments:
             x = state_x + context.measure(job.state, "strong") + 6
             ink = theme.warning if (job.payment_count or 0) > 1 else theme.ink
