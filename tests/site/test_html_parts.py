@@ -282,7 +282,7 @@ def test_picture_is_described_in_words(visit):
     ("tab", "line"),
     [
         ("script", "timeout n1"),
-        ("story", "0.220 n1 times out and becomes a candidate in term 1 §5.2"),
+        ("story", "0.260 n1 times out and becomes a candidate in term 1 §5.2"),
         ("jobs", "0 ready"),
         ("node", "currentTerm 1"),
         ("rules", "Grant the vote only if votedFor is empty or equals candidateId: one vote per term."),
