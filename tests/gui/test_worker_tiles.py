@@ -135,6 +135,17 @@ def test_many_workers_and_jobs_are_summarised_and_each_worker_is_on_a_page() -> 
     assert len(pages[0].shapes) < 150
 
 
+def test_long_names_stay_distinct_and_leave_room_for_the_number_of_jobs() -> None:
+    script = WorkerScript()
+    for number, name in enumerate(("frontend-a-node-1234567", "frontend-b-node-1234567", "frontend-a-node-1234568")):
+        script.claim(name, [f"{number}.{job}" for job in range(20)])
+    context = make_context(build_model(script), 440)
+    drawn = cluster_panel.draw(context)
+    names, counts = zip(*(read_tile(drawn, number)[:2] for number in range(3)), strict=True)
+    assert (len(set(names)), set(counts)) == (3, {"(20)"})
+    assert list(find_text_problems(drawn, context.width, context.height)) == []
+
+
 def test_lease_from_an_old_event_file_has_no_bar() -> None:
     script = WorkerScript()
     token = script.claim("w1", ["a"], is_old_release=True)

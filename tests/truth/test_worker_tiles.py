@@ -35,6 +35,8 @@ from tests.truth.state import History, Setting, Truth
 from tests.truth.viewings import DURATION_S, Viewing
 
 SEEDS = range(int(os.environ.get("GLASSRAFT_SEEDS", "6")))
+QUICK_SEED = 4
+SEED_WITH_OUTAGE = 3
 LEASE_MS = 4_000
 REWINDS = 12
 TOLERANCE_MS = 100
@@ -61,10 +63,11 @@ class Bar(NamedTuple):
     truth: Truth
     lease_time_ms: float
     is_frozen: bool
+    is_renewed: bool
 
 
 class RenewingWorker:
-    """A worker with one slot. It sometimes stalls for longer than its lease, and then continues as if it had not."""
+    """A worker that submits a job if it finds none. It sometimes stalls beyond its lease, and then continues."""
 
     def __init__(self, world: BusyWorld, name: str) -> None:
         self._world = world
@@ -80,7 +83,9 @@ class RenewingWorker:
         if outcome.value and outcome.value["jobs"]:
             self._work(outcome.value["jobs"][0], self._random.randint(1, 6))
         else:
-            self._world.call_later(3.0, self._claim)
+            job = {"task": "resize", "queue": "long", "max_attempts": 20, "backoff": {"delays_ms": [0]}}
+            self._world.send("Submit", commands.check_submit_jobs_command([job]))
+            self._world.call_later(0.5, self._claim)
 
     def _work(self, claim: list[object], renewals: int, _: CallOutcome | None = None) -> None:
         if renewals:
@@ -94,8 +99,6 @@ class RenewingWorker:
 
 def make_cluster(world: BusyWorld, recorder: Recorder) -> SimulatedCluster:
     if not world.time.now:  # A late window is the second on its world.
-        job = {"task": "resize", "queue": "long", "max_attempts": 20, "backoff": {"delays_ms": [0]}}
-        world.send("Submit", commands.check_submit_jobs_command([job] * 15))
         for name in ("w2", "w3"):
             RenewingWorker(world, name)
     return SimulatedCluster(world, recorder)
@@ -149,7 +152,9 @@ class Audit:
                 assert (worker, texts[f"{key} token"]) == (lease.worker, f"token {lease.token}")
                 if f"{key} bar" in widths:
                     remaining_ms = widths[f"{key} bar"] / widths[f"{key} track"] * lease.length_ms
-                    self.bars.append(Bar(truth, lease.until_ms - remaining_ms, texts[f"{key} time"] == "frozen"))
+                    is_frozen = texts[f"{key} time"] == "frozen"
+                    is_renewed = lease.until_ms - lease.length_ms > self._states[lease.token].lease_time_ms
+                    self.bars.append(Bar(truth, lease.until_ms - remaining_ms, is_frozen, is_renewed))
             count = sum(lease.worker == worker for lease in leases.values())
             state = texts.get(f"worker {number} state")
             assert state == ("no jobs" if not count else "1 job" if count == 1 else f"{count} jobs") or not (
@@ -162,7 +167,7 @@ class Audit:
     def check_bars(self) -> None:
         """Check the bars after the run, because only the next entry shows how much lease time had passed."""
         committed = self._history.committed
-        for truth, shown_ms, is_frozen in self.bars:
+        for truth, shown_ms, is_frozen, _ in self.bars:
             index, leader = truth.applied_index, truth.leader
             assert shown_ms >= self._states[index].lease_time_ms - TOLERANCE_MS
             if leader is None or len(truth.reachable_from(leader.id)) < truth.majority:
@@ -206,11 +211,11 @@ def check_run(seed: int, setting: Setting, directory: Path, patch: pytest.Monkey
     return audit
 
 
-@pytest.mark.parametrize("seed", mostly_lengthy(SEEDS, 0))
+@pytest.mark.parametrize("seed", mostly_lengthy(SEEDS, QUICK_SEED))
 @pytest.mark.thorough
 def test_every_drawn_lease_is_the_state_machines(seed: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     audit = check_run(seed, "late" if seed % 3 == 2 else "live", tmp_path, monkeypatch)
-    assert audit.bars
+    assert any(bar.is_renewed for bar in audit.bars)
 
 
 @pytest.mark.lengthy
@@ -226,4 +231,4 @@ def test_wrong_bar_is_caught(fault: str, tmp_path: Path, monkeypatch: pytest.Mon
 
         monkeypatch.setattr(Workers, "_record_grants", record_claims)
     with pytest.raises(AssertionError):
-        check_run(0, "live", tmp_path, monkeypatch)
+        check_run(SEED_WITH_OUTAGE, "live", tmp_path, monkeypatch)

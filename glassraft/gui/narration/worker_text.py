@@ -88,7 +88,7 @@ def word_state(worker: Worker, *, are_leases_known: bool, can_click: bool, is_fr
     if not are_leases_known:
         return ("",)
     if leases:
-        return format_count(len(leases), "job"), ""
+        return format_count(len(leases), "job"), f"({len(leases):,})" if len(leases) > 1 else ""
     return "idle" if worker.state == "running" else "no jobs", ""
 
 

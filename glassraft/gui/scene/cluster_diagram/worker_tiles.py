@@ -187,11 +187,16 @@ class _TilePainter:
         room = self._right - self._left - WORD_GAP
         state = self._choose(states, "label", room - context.measure(name, self._strong_font))
         ink = theme.muted if self._is_down else theme.ink
-        width = room - context.measure(state, "label")
-        yield Text(f"{self._key} name", self._left, y, name, ink, self._strong_font, max_width=width)
+        name = self._fit_name(name, room - context.measure(state, "label"))
+        yield Text(f"{self._key} name", self._left, y, name, ink, self._strong_font)
         if state:
             colour = theme.ink if self._is_down or worker.state == "paused" else theme.muted
             yield Text(f"{self._key} state", self._right, y, state, colour, "label", "e")
+
+    def _fit_name(self, name: str, room: float) -> str:
+        """Cut the middle out of a name until it fits. Its end, a number or a process ID, is the most distinctive."""
+        shorter = (f"{name[: kept // 3]}…{name[kept // 3 - kept :]}" for kept in range(len(name) - 2, 1, -1))
+        return self._choose([name, *shorter], self._strong_font, room)
 
     def _draw_attempt(self, key: str, attempt: Lease | Ending, y: float) -> Iterator[Shape]:
         """Draw a job and its token, and below them its lease or its outcome. Its payments go wherever there is room."""
