@@ -322,10 +322,12 @@ def test_teaching_plan_shows_which_part_of_lesson_to_use():
         7: "first part",
         6: "first part",
         0: "",
+        18: "first part",
+        88: "",
     }
     context = PageRenderContext(LIGHT_THEME, lambda text, font: 7.0 * len(text), 1360, 800, None)
     display_list, _ = TeachingPlanPage(acts, None).draw_body(context)
-    assert [shape.text for shape in display_list.shapes if isinstance(shape, Text)].count("first part") == 3
+    assert [shape.text for shape in display_list.shapes if isinstance(shape, Text)].count("first part") == 4
 
 
 # Saved progress
@@ -333,7 +335,6 @@ def test_teaching_plan_shows_which_part_of_lesson_to_use():
 
 def test_best_score_is_saved_only_for_built_in_game(tmp_path, monkeypatch):
     """A user's own script can also have a goal, but must not set a best score."""
-    from glassraft.gui.windows import playground
 
     class WinningWindow:
         """A replacement for `PlaygroundWindow` that plays a winning sequence of moves."""
@@ -348,7 +349,7 @@ def test_best_score_is_saved_only_for_built_in_game(tmp_path, monkeypatch):
             for line in ("hold n1 -> n2", "hold n1 -> n3 AppendEntries", "timeout n1", "timeout n2", "release"):
                 self._playground.run_step(line)
 
-    monkeypatch.setattr(playground, "PlaygroundWindow", WinningWindow)
+    monkeypatch.setattr(visualizer, "PlaygroundWindow", WinningWindow)
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path))
     own = tmp_path / "mine.txt"
     own.write_text("# Mine\ncluster 3 broken=votes-twice\ngoal broken 9\n")

@@ -56,7 +56,9 @@ def choose_attempts(model: ClusterModel, worker: Worker, count: int, *, is_busy:
     urgent = [each for each in endings if each.outcome == "rejected" and each.at > since][:1]
     notable = [each for each in endings if each not in urgent and (each.outcome != "completed" or each.job in payments)]
     attempts: list[Lease | Ending] = [*urgent, *leases[:count], *notable]
-    return attempts[:count] or endings[:1]
+    if not attempts[:count]:
+        return endings[:1]
+    return attempts[:count]
 
 
 def find_payment(model: ClusterModel, attempt: Lease | Ending) -> records.Payment | None:
