@@ -47,6 +47,9 @@ def test_sidebar_headings_get_a_level_and_wide_content_a_tab_stop(monkeypatch: p
 
 def test_limits_are_current() -> None:
     assert f"{address.MAX_FRAGMENT_LENGTH:,} characters" in MANUAL
-    limits = f"{script_limits.MAX_LINES:,} lines, {script_limits.MAX_JOBS} jobs and {script_limits.MAX_NODES} nodes"
+    limits = (
+        f"{script_limits.MAX_LINES:,} lines, {script_limits.MAX_JOBS} jobs, {script_limits.MAX_WORKERS} workers and "
+        f"{script_limits.MAX_NODES} nodes"
+    )
     assert limits in " ".join(MANUAL.split())
     assert f"{opened_files.MAX_RUN_BYTES // 10**6} MB of events" in MANUAL
