@@ -182,7 +182,9 @@ class Startup:
     def _bootstrap_cluster(self) -> bool:
         """Create the node's files together with the other initial members. Return False if shutdown comes first."""
         options = self._options
-        self._handshake = bootstrap_node(self.config, options.id, options.new, self._shutdown, options.backup)
+        self._handshake = bootstrap_node(
+            self.config, options.id, options.new, self._shutdown, options.backup, is_supervised=options.supervised
+        )
         if self._handshake is not None:
             self.bootstrap_info = self._handshake.handshake_response()
         return self._handshake is not None

@@ -9,6 +9,7 @@ from glassraft.supervisor.console_status_output import ClusterStatusPrinter
 from glassraft.supervisor.leader_discovery import LeaderWatch, VoterPollResult
 from glassraft.supervisor.node_code_check import is_node_code_loadable
 from glassraft.supervisor.supervisor import Supervisor
+from glassraft.util.available_cpus import count_available_cpus
 
 START_TIMEOUT_S = 60.0
 """Seconds to wait for the nodes to start serving. This allows for loading a million jobs on a busy host."""
@@ -25,7 +26,7 @@ STATUS_POLL_INTERVAL_S = 0.05
 class ClusterStart:
     """Starts the nodes, the reports about the leader once a majority of the voters serves, and then the workers.
 
-    No node starts before `begin` is called. Call `close` before the processes are stopped.
+    No node serves before `begin` is called. Call `close` before the processes are stopped.
     """
 
     def __init__(self, supervisor: Supervisor, reporter: ClusterStatusPrinter, voters: Sequence[int]) -> None:
@@ -76,11 +77,17 @@ class ClusterStart:
         supervisor, reporter = self._supervisor, self._reporter
         if not is_node_code_loadable(self._is_cancelled):  # This runs while the main thread loads the window.
             return self._is_cancelled.is_set()
+        with_files = supervisor.config.nodes_with_files()
+        ids = list(supervisor.statuses())
+        # A new node waits for all others, so some can load alongside the window, which uses only one core.
+        early_count = 0 if with_files else min(count_available_cpus(), len(ids) - 1)
+        for id in ids[:early_count]:
+            supervisor.start(id, is_new=True)
         self._may_begin.wait()
         if self._is_cancelled.is_set():
             return True
-        with_files = supervisor.config.nodes_with_files()
-        supervisor.start_all(is_new=not with_files)
+        for id in ids[early_count:]:
+            supervisor.start(id, is_new=not with_files)
         self._wait_for_nodes(is_new=not with_files)
         if self._is_cancelled.is_set():
             return True
