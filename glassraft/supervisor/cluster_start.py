@@ -7,7 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from glassraft.supervisor.console_status_output import ClusterStatusPrinter
 from glassraft.supervisor.leader_discovery import LeaderWatch, VoterPollResult
-from glassraft.supervisor.node_code_check import is_node_code_loadable
+from glassraft.supervisor.node_code_check import is_node_code_loadable, needs_trial
 from glassraft.supervisor.supervisor import Supervisor
 from glassraft.util.available_cpus import count_available_cpus
 
@@ -34,6 +34,7 @@ class ClusterStart:
         self._may_begin, self._is_cancelled = threading.Event(), threading.Event()
         self._may_start_workers = threading.Event()
         self._leader_watch: LeaderWatch | None = None
+        self._needs_trial = needs_trial()  # On the other thread, each of its system calls would wait for the GIL.
         self._thread = ThreadPoolExecutor(max_workers=1, thread_name_prefix="start")
         self._outcome = self._thread.submit(self._start_processes)
         self._workers_outcome = self._thread.submit(self._start_workers)
@@ -75,7 +76,7 @@ class ClusterStart:
     def _start_processes(self) -> bool:
         """Return False if the start has failed. A cancelled start has not."""
         supervisor, reporter = self._supervisor, self._reporter
-        if not is_node_code_loadable(self._is_cancelled):  # This runs while the main thread loads the window.
+        if self._needs_trial and not is_node_code_loadable(self._is_cancelled):  # The window loads meanwhile.
             return self._is_cancelled.is_set()
         with_files = supervisor.config.nodes_with_files()
         ids = list(supervisor.statuses())

@@ -25,8 +25,6 @@ POLL_INTERVAL_S = 0.05
 
 def is_node_code_loadable(is_cancelled: threading.Event) -> bool:
     """Return False if the trial is cancelled, or if it fails. Print the error of a failed one."""
-    if sys.dont_write_bytecode or not _has_code_changed():
-        return True
     command = [sys.executable, str(NODE_SCRIPT), "--help"]
     with closing(ProcessSpawner("trial")) as spawner:
         trial = ChildProcess(spawner.spawn(command), "trial", on_line=lambda line: None, on_exit=lambda trial: None)
@@ -42,7 +40,10 @@ def is_node_code_loadable(is_cancelled: threading.Event) -> bool:
     return True
 
 
-def _has_code_changed() -> bool:
+def needs_trial() -> bool:
+    """Return whether the code has changed since the last successful trial."""
+    if sys.dont_write_bytecode:
+        return False
     try:
         tried_at = Path(cache_from_source(NODE_SCRIPT)).stat().st_mtime
         files = find_source_files().values()
