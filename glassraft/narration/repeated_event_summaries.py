@@ -97,7 +97,7 @@ class LogCommitSummariser:
         self, event: records.Commit, node: ReplayedNode, time: EventTimeAndHistoryPosition
     ) -> list[SummarySentenceUpdate]:
         """Handle an advance of the commit index: report it now if it starts a summary, else once it is applied."""
-        if event.holders is None:
+        if event.holders is None or _commits_only_renewals(event, node):
             return []
         updates = self._start_summary_if_due(event, node, time)
         is_first = not self._first_committed
@@ -196,6 +196,11 @@ class LogCommitSummariser:
         return SummarySentenceUpdate(
             summary_id, commit.time, commit.node, commit.term, statement, "commit_index_by_majority", statement.last
         )
+
+
+def _commits_only_renewals(event: records.Commit, node: ReplayedNode) -> bool:
+    """Return whether a commit is too routine for a sentence. Every running job causes one every few seconds."""
+    return all(node.recent.get(index, ("", ""))[1] == "Extend" for index in range(event.was + 1, event.index + 1))
 
 
 def _omit_expiries(event: records.Apply, changes: Sequence[JobChange]) -> Sequence[JobChange]:

@@ -12,8 +12,10 @@ from glassraft.gui.model.cluster_model import ClusterModel
 from glassraft.gui.narration.explanation_popup_text import explain_entry_outcome
 from glassraft.gui.narration.job_cards import JobCard
 from glassraft.gui.narration.summary import describe_cluster
+from glassraft.gui.scene.cluster_diagram import cluster_panel
 from glassraft.gui.scene.log_grid import log_panel
 from glassraft.gui.scene.log_grid.visible_logs import find_visible_logs
+from glassraft.gui.scene.render_context import WindowCapabilities
 from glassraft.gui.scene.simple import queue_panel
 from glassraft.gui.scene.simple.simple_view import choose_statements
 from glassraft.gui.scene.simple.worker_hints import WorkerHint, WorkerStep
@@ -120,3 +122,21 @@ def test_screen_reader_gets_each_worker_with_its_token():
 def test_hints_are_worded_for_touch():
     assert WorkerHint(WorkerStep.PAUSE, "w1", "2", is_touch=True).text.startswith("Long-press w1")
     assert WorkerHint(WorkerStep.RESTART, "w1", is_touch=True).text == "Tap w1 to restart it."
+
+
+def test_job_whose_lease_expired_is_not_said_to_have_failed():
+    [placed] = queue_panel.place_cards(show(EXPIRED))
+    assert placed.card.appearance.status == "to retry"
+
+
+def test_renewals_add_no_sentence():
+    def read_sentences(script):
+        return [each.statement.text for each in show(script).model.sentences]
+
+    assert read_sentences(f"{CLAIMED}; extend w1 n1; extend w1 n1") == read_sentences(CLAIMED)
+
+
+def test_launcher_without_workers_can_add_one():
+    features = WindowCapabilities(has_started_nodes=True, can_control_workers=True)
+    areas = cluster_panel.draw(replace(show("cluster 3 leader=n1"), features=features)).clickable_areas
+    assert ("add worker",) in [area.target for area in areas]

@@ -144,7 +144,7 @@ def _check_appearance(card: JobCard, changes: Sequence[TrueChange]) -> None:
     conditions = {
         ("held", "blocked"): card.state == "waiting" and note == "waits for other jobs",
         ("held", "delayed"): card.state == "scheduled" and not is_retry and note == "is not due yet",
-        ("troubled", "failed"): is_queued and card.cause in FAILURES,
+        ("troubled", "failed"): is_queued and card.cause in FAILURES and card.cause != "lease_expired",
         ("troubled", "to retry"): is_retry and any(each.before == "running" for each in changes),
         ("dead", "dead"): card.state == "dead",
         ("cancelled", "cancelled"): card.state == "cancelled",

@@ -96,7 +96,7 @@ class JobCard(Statement):
 
     @property
     def _queued_appearance(self) -> Appearance:
-        if self.cause in FAILURE_CAUSES:
+        if self.cause in FAILURE_CAUSES - {"lease_expired"}:
             return Appearance("troubled", "failed", self._explanation)
         if self.cause or self.attempt:
             return Appearance("troubled", "to retry", self._explanation)

@@ -86,7 +86,7 @@ def word_state(worker: Worker, *, are_leases_known: bool, can_click: bool, is_fr
     if orphan := next((each for each in leases if each.is_orphaned), None):
         return f"restarted without job {orphan.name}", "restarted", ""
     if leases and is_frozen:
-        return "lease time frozen", "frozen"
+        return "lease time frozen", ""
     if not are_leases_known:
         return ("",)
     if leases:

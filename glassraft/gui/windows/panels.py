@@ -141,7 +141,9 @@ class WindowPanels:
         """
         target = self.clickable_element_at(pointer)
         region = next(area.region for area in self.clickable_areas[pointer.panel] if area.target == target)
-        beside = region if isinstance(region, Box) else Box(pointer.x, pointer.y, pointer.x, pointer.y)
+        if not isinstance(region, Box) or (target is not None and target[0] == "worker"):
+            region = Box(pointer.x, pointer.y, pointer.x, pointer.y)  # Next to a worker is another worker.
+        beside = region
         width = MENU_MARGINS + max((self._surface.measure_text_width(item.label, "body") for item in items), default=0)
         if beside.x1 + width > self.boxes[pointer.panel].width and beside.x0 > width:
             beside = beside._replace(x0=beside.x0 - width, x1=beside.x0 - width)

@@ -6,8 +6,11 @@ from glassraft.gui.scene.render_context import RenderContext
 
 
 def find_worker_strip(context: RenderContext) -> WorkerStrip | None:
-    """Return the strip if the run has a worker at any time so far, so that a rewind does not move the ring."""
-    if not context.latest_cluster_model.workers.list_workers():
+    """Return the strip if the run has a worker at any time so far, so that a rewind does not move the ring.
+
+    The launcher's window always has it, for the button that adds a worker.
+    """
+    if not context.latest_cluster_model.workers.list_workers() and not context.features.has_started_nodes:
         return None
     nodes = len(context.model.node_ids)
     # A page that compares two runs may cut the legend off.
