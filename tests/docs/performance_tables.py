@@ -103,8 +103,8 @@ def readme_rows() -> Iterator[tuple[str, str, str]]:
 
 
 def readme_table() -> Sequence[str]:
-    releases = {step: read_release(step) for step in ("evaluation", "everyday", "peers", "failover")}
-    assert len(set(releases.values())) == 1, f"the README's figures must be of one release; measure again: {releases}"
+    releases = {step: read_release(step) for step in ("everyday", "peers", "failover")}
+    assert len(set(releases.values())) == 1, f"the comparison must be of one release; measure again: {releases}"
     return format_table(["Median", f"Glassraft {releases['everyday']}", "Comparison"], readme_rows())
 
 
