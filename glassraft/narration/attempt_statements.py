@@ -23,7 +23,7 @@ _PROCESS_PREDICATES: Final = {
 
 @dataclass(frozen=True, slots=True)
 class AttemptStatement(Statement):
-    """What a node found when it applied the entry `index`, about one attempt of the job that is called `name`."""
+    """An effect of the entry `index` on one attempt of the job that is called `name`."""
 
     index: int
     job: str

@@ -1,4 +1,4 @@
-"""What a playground's worker knows after a step. It may believe that it still has a job that it has lost."""
+"""The state of a playground's worker after a step. It may believe that it still has a job that it has lost."""
 
 from typing import Literal, NamedTuple
 

@@ -76,7 +76,8 @@ class ClusterStart:
     def _start_processes(self) -> bool:
         """Return False if the start has failed. A cancelled start has not."""
         supervisor, reporter = self._supervisor, self._reporter
-        if self._needs_trial and not is_node_code_loadable(self._is_cancelled):  # The window loads meanwhile.
+        # The trial runs while the main thread loads the window.
+        if self._needs_trial and not is_node_code_loadable(self._is_cancelled):
             return self._is_cancelled.is_set()
         with_files = supervisor.config.nodes_with_files()
         ids = list(supervisor.statuses())

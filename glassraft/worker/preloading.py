@@ -1,6 +1,6 @@
 """Loading of the parts of Glassraft that other programs load on first use.
 
-A worker and its job processes run for a long time, and an upgrade may replace the files meanwhile. A module that was
+A worker and its job processes run for a long time, during which an upgrade may replace the files. A module that was
 loaded then would not match the others.
 """
 

@@ -1,4 +1,4 @@
-"""What the three logs say about workers, expired leases, rejected tokens and payments."""
+"""Tests of the three logs' sentences about workers, expired leases, rejected tokens and payments."""
 
 import io
 

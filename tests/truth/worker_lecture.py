@@ -70,7 +70,7 @@ def _follow(hint: Hint | WorkerHint, window: PlaygroundWindow) -> None:
 
 
 def follow_hints_about_workers(on_frame: Callable[[PlaygroundWindow, RenderContext], None] = lambda *_: None) -> None:
-    """Follow each hint once it has stood for a second, and assert that the summary tells every story in turn."""
+    """Follow each hint once it has stood for a second, and assert that the summary explains each demonstration."""
     history = History("playground")
     told: list[type] = []
     with pytest.MonkeyPatch.context() as patch, TemporaryDirectory() as directory, ExitStack() as stack:

@@ -237,7 +237,7 @@ CONDITIONS_BY_PATTERN: dict[str, Callable[..., bool]] = {
     r"Click the leader to kill it, and watch job (\S+)'s lease stop": lambda truth, job: (
         _has_spare_node(truth) and _is_running(truth, job)
     ),
-    r"In the menu beside “Submit a job”, submit (?:a payment|an idempotent payment|a job that fails|a burst of jobs)": (
+    r"In the menu next to “Submit a job”, submit (?:(?:a|an idempotent) payment|a job that fails|a burst of jobs)": (
         lambda truth: truth.context.features.can_submit_samples and _has_running_worker(truth)
     ),
 }

@@ -34,7 +34,7 @@ from glassraft.supervisor.admin_client import remove_server, set_network_faults,
 from glassraft.supervisor.restartable_process import ProcessAction
 
 LIST_WORKERS_TIMEOUT_S = 0.5
-"""Seconds for which a new worker waits for the names that are in use. It also starts if there is no leader."""
+"""Seconds for which a new worker waits for the names that are in use. It also starts without a leader."""
 
 NEW_NODE_START_TIMEOUT_S = 120.0
 """Seconds to wait for a new node to serve. A node that finds no leader exits much earlier."""

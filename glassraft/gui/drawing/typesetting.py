@@ -1,7 +1,7 @@
 """Measuring and drawing a line of text in a TrueType font, for the PNG export and for a Tk without scalable fonts.
 
 Each glyph is rasterized once, on first use, in columns that are a quarter of a pixel wide. A line is assembled from
-those columns, so its letters are evenly spaced although their widths are not whole pixels. There is no kerning.
+those columns, so its letters are evenly spaced although their widths are not whole pixels. Kerning is ignored.
 """
 
 import math

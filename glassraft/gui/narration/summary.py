@@ -48,7 +48,7 @@ class Summary(NamedTuple):
     headline: Statement
     explanation: Statement | None = None
     note: Statement | None = None
-    """What that state means for the workers."""
+    """The consequence of that state for the workers."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -99,7 +99,7 @@ class WindowFonts:
         self.fonts = {name: _create_font(root, font, scale, installed) for name, font in FONTS.items()}
         self._is_limited_to_latin_1 = _has_only_bitmap_fonts(root)
         self.typesetters: dict[str, Typesetter] = {}
-        """What draws the panels' text in place of `fonts`. Empty if Tk has scalable fonts, or the host has none."""
+        """The replacements of `fonts` in the panels. Empty if Tk has scalable fonts, or the host has none."""
         if self._is_limited_to_latin_1:
             self.typesetters = {name: found for name, font in FONTS.items() if (found := find_typesetter(font, scale))}
         self._widths: dict[tuple[str, str], float] = {}

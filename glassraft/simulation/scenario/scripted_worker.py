@@ -1,4 +1,4 @@
-"""What a scripted worker knows: the state of its process, its attempt at a job, and its latest request."""
+"""A scripted worker: the state of its process, its attempt at a job, and its latest request."""
 
 from dataclasses import dataclass
 from typing import Literal, NamedTuple

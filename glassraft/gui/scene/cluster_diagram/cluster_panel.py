@@ -103,7 +103,7 @@ def draw(context: RenderContext) -> DisplayList:
 
 
 def _draw_title_and_footer(context: RenderContext, *, has_footer: bool) -> Iterable[Shape]:
-    """Draw the top and bottom rows. A banner replaces the legend, or the title if there is no legend."""
+    """Draw the top and bottom rows. A banner replaces the legend, or the title if the panel has none."""
     title, displaced_notice = _draw_title(context)
     texts = _list_banner_texts(context, displaced_notice)
     if not has_footer:

@@ -47,7 +47,7 @@ def _draw_call_of_step(context: RenderContext, ring: NodeRingLayout, key: str, t
 
 
 def _draw_moving_calls(context: RenderContext, ring: NodeRingLayout, key: str, tile: Tile) -> Iterator[Shape]:
-    """Draw the requests that are under way. If there are too many to follow, draw only rejections and the line."""
+    """Draw the requests that are in flight. If there are too many to follow, draw only rejections and the line."""
     is_crowded = context.model.now < context.model.rounds.crowded_until and context.playground_step is None
     line: Line | None = None
     for kind, call in tile.worker.calls.items():
@@ -91,7 +91,7 @@ def _draw_line(context: RenderContext, key: str, route: tuple[Point, ...], *, is
 def _draw_message(
     context: RenderContext, ring: NodeRingLayout, key: str, route: Sequence[Point], call: Call, progress: float
 ) -> Iterator[Shape]:
-    """Draw a request that has been under way for `progress` times the duration of a trip."""
+    """Draw a request that has been in flight for `progress` times the duration of a trip."""
     theme = context.theme
     is_returning = call.kind == "rejected" and progress >= 1
     position = 1 - (progress - 1) / 2 if is_returning else 1 - progress if call.kind == "claim" else progress

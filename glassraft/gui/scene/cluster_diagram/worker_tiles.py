@@ -175,7 +175,7 @@ class _TilePainter:
             worker,
             are_leases_known=are_leases_known,
             can_click=_can_click(context, worker),
-            is_frozen=not context.model.workers.clock.is_running and not self._is_wide,  # A wide bar says so itself.
+            is_frozen=not context.model.workers.clock.is_running and not self._is_wide,  # A wide bar has a label.
         )
         if context.playground_step is not None and context.shows_latest_state and not context.is_simulation_running:
             states = worker_text.word_fruitless_claim(context.playground_step, worker) or states

@@ -42,10 +42,10 @@ class WorkerStep(Enum):
     RESUME_WITH_OLD_TOKEN = "{click} {worker} to resume it. It still has its old token."
     SUBMIT_AND_KILL_LEADER = "Submit a job, and kill the leader while it runs."
     KILL_LEADER = "{click} the leader to kill it, and watch job {job}'s lease stop."
-    SUBMIT_PAYMENT = "In the menu beside “Submit a job”, submit a payment."
-    SUBMIT_IDEMPOTENT_PAYMENT = "In the menu beside “Submit a job”, submit an idempotent payment."
-    SUBMIT_FAILING_JOB = "In the menu beside “Submit a job”, submit a job that fails."
-    SUBMIT_BURST = "In the menu beside “Submit a job”, submit a burst of jobs."
+    SUBMIT_PAYMENT = "In the menu next to “Submit a job”, submit a payment."
+    SUBMIT_IDEMPOTENT_PAYMENT = "In the menu next to “Submit a job”, submit an idempotent payment."
+    SUBMIT_FAILING_JOB = "In the menu next to “Submit a job”, submit a job that fails."
+    SUBMIT_BURST = "In the menu next to “Submit a job”, submit a burst of jobs."
 
 
 @dataclass(frozen=True, slots=True)
