@@ -68,7 +68,7 @@ def continue_experiment(context: RenderContext) -> WorkerHint | None:
     model = context.model
     if draining := find_draining_lease(model):
         return WorkerHint(WorkerStep.WATCH_LEASE, job=draining.job)
-    jobs = list(reversed([*model.metrics.jobs.values()]))
+    jobs = [*model.metrics.jobs.values()][::-1]
     queued = (job for job in jobs if job.state in (SCHEDULED, READY))
     lost = next((job for job in queued if job.setback is not None and job.setback.is_expiry), None)
     if lost is not None and _list_workers(model, "running"):
