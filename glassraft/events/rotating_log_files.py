@@ -5,9 +5,10 @@ This module handles only bytes and paths. writer.py formats the lines, and reade
 
 import contextlib
 import json
+import math
 import os
 import re
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import NamedTuple
 
@@ -151,8 +152,21 @@ class RotatingFile:
 class TextLogFile(RotatingFile):
     """A log for people. Opening removes a torn end, because one zero byte makes `grep` treat a file as binary."""
 
-    def __init__(self, path: Path, keep: int) -> None:
+    def __init__(self, path: Path, keep: int, max_bytes: float = math.inf) -> None:
         super().__init__(path, keep, bytes_between_checks=0)
+        self._max_bytes = max_bytes
+
+    def write(self, text: str, on_error: Callable[[OSError], None]) -> None:
+        """Append `text` without fsync, in a new file if this one is full. A failed rotation loses nothing."""
+        try:
+            if self.size >= self._max_bytes or self.is_moved_or_deleted():
+                self.rotate()
+        except OSError as error:  # Windows cannot rename a file that is being read.
+            on_error(error)
+        try:
+            self.append(text.encode("utf-8", "replace"))
+        except OSError as error:
+            on_error(error)
 
     def _open(self) -> None:
         super()._open()

@@ -50,7 +50,7 @@ class NodeLog:
     def __init__(self, node: int, path: Path, *, max_bytes: int, keep: int, runs_student_code: bool = False) -> None:
         self._node, self._fold = ReplayedNode(node), Fold()
         self._fold.nodes[node] = self._node
-        self._file, self._max_bytes = TextLogFile(path, keep), max_bytes
+        self._file = TextLogFile(path, keep, max_bytes)
         self._describer, self._entries = EventDescriber(reports_every_leader=True), EntryNarrator(self._node)
         self._entry_handlers = {
             "append": self._entries.add_append,
@@ -168,16 +168,7 @@ class NodeLog:
 
     def write_lines(self, lines: Sequence[Line]) -> None:
         """Append lines to the file without fsync. They survive a kill of the process, but not a power cut."""
-        try:
-            if self._file.size >= self._max_bytes or self._file.is_moved_or_deleted():
-                self._file.rotate()
-        except OSError as error:  # Windows cannot rename a file that is being read.
-            self._warn_once(error)
-        text = "".join(format_line(line, self._node.id) for line in lines)
-        try:
-            self._file.append(text.encode("utf-8", "replace"))
-        except OSError as error:
-            self._warn_once(error)
+        self._file.write("".join(format_line(line, self._node.id) for line in lines), self._warn_once)
 
     def _warn_once(self, error: Exception) -> None:
         if not self._has_warned:

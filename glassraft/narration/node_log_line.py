@@ -1,4 +1,4 @@
-"""One line of `node-N.log`, and its logfmt form."""
+"""One line of `node-N.log`, and the logfmt form that it shares with the lines of the workers' logs."""
 
 import json
 from datetime import datetime
@@ -21,8 +21,12 @@ class Line(NamedTuple):
 
 
 def format_line(line: Line, node: int) -> str:
+    fields = f"level={line.level} node=n{node} role={line.role} term={line.term} kind={line.kind}"
+    return format_logfmt(line.ts, fields, line.statement, line.omitted)
+
+
+def format_logfmt(ts: float, fields: str, statement: Statement, omitted: int) -> str:
     """Format a line in logfmt. The sentence is quoted and escaped, because it can contain users' text."""
-    time = datetime.fromtimestamp(line.ts).astimezone().isoformat(timespec="milliseconds")
-    message = json.dumps(escape_to_single_line(line.statement.text), ensure_ascii=False)
-    fields = f"time={time} level={line.level} node=n{node} role={line.role} term={line.term} kind={line.kind}"
-    return f"{fields} msg={message}{f' omitted={line.omitted}' if line.omitted else ''}\n"
+    time = datetime.fromtimestamp(ts).astimezone().isoformat(timespec="milliseconds")
+    message = json.dumps(escape_to_single_line(statement.text), ensure_ascii=False)
+    return f"time={time} {fields} msg={message}{f' omitted={omitted}' if omitted else ''}\n"

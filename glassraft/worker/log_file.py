@@ -4,7 +4,6 @@ It is derived from the worker's requests and the responses, and names jobs as th
 an allowance, so that a backlog is not slowed down. The next line of that kind counts those that were omitted.
 """
 
-import json
 import os
 import sys
 import threading
@@ -12,7 +11,6 @@ import time
 from collections import Counter, defaultdict
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
-from datetime import datetime
 from pathlib import Path
 from typing import Any, Final
 
@@ -22,10 +20,10 @@ from glassraft.jobqueue.commands.records import Outcome
 from glassraft.narration import worker_log_statements as statements
 from glassraft.narration.allowance import Allowance
 from glassraft.narration.node_and_job_wording import name_job
+from glassraft.narration.node_log_line import format_logfmt
 from glassraft.narration.statement import Statement
 from glassraft.rpc.leader_client import LeaderClient
 from glassraft.rpc.xmlrpc_faults import Fault
-from glassraft.util.console import escape_to_single_line
 from glassraft.util.file_ownership import find_other_owner
 from glassraft.worker.core import actions, events
 from glassraft.worker.queue_client_interface import LOGGER
@@ -60,8 +58,7 @@ class WorkerLog:
     """Writes a worker's log. It rotates at `max_bytes` and keeps `keep` old files. It is thread-safe."""
 
     def __init__(self, path: Path, worker: str, client: LeaderClient | None, *, max_bytes: int, keep: int) -> None:
-        self._file = _LogFileOfDirectoryOwner(path, keep)
-        self._max_bytes = max_bytes
+        self._file = _LogFileOfDirectoryOwner(path, keep, max_bytes)
         self._worker = worker
         self._client = client
         self._cluster_id = ""
@@ -136,20 +133,9 @@ class WorkerLog:
         return name_job(job, self._cluster_id, token)
 
     def _write(self, kind: str, statement: Statement, level: str = "info") -> None:
-        message = json.dumps(escape_to_single_line(statement.text), ensure_ascii=False)
         with self._lock:
-            now = datetime.now().astimezone().isoformat(timespec="milliseconds")
-            omitted = self._omitted.pop(kind, 0)
-            line = f"time={now} level={level} kind={kind} msg={message}{f' omitted={omitted}' if omitted else ''}\n"
-            try:
-                if self._file.size >= self._max_bytes or self._file.is_moved_or_deleted():
-                    self._file.rotate()
-            except OSError as error:  # Windows cannot rename a file that is being read.
-                self._warn_once(error)
-            try:
-                self._file.append(line.encode("utf-8", "replace"))
-            except OSError as error:
-                self._warn_once(error)
+            line = format_logfmt(time.time(), f"level={level} kind={kind}", statement, self._omitted.pop(kind, 0))
+            self._file.write(line, self._warn_once)
 
     def _warn_once(self, error: OSError) -> None:
         if not self._has_warned:

@@ -4,6 +4,7 @@ import json
 import re
 import stat
 import sys
+import time
 from pathlib import Path
 from types import SimpleNamespace
 
@@ -92,7 +93,7 @@ def test_jobs_have_the_nodes_names_and_a_task_name_cannot_forge_a_line(tmp_path:
 
 def test_backlog_is_counted_instead_of_listed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     now = 0.0
-    monkeypatch.setattr(log_file, "time", SimpleNamespace(monotonic=lambda: now))
+    monkeypatch.setattr(log_file, "time", SimpleNamespace(time=time.time, monotonic=lambda: now))
     log = make_log(tmp_path / "log")
     log.record(CLAIM, events.Claimed([claimed()] * 500))
     now = 1.0
