@@ -224,8 +224,10 @@ def test_new_leader_hands_out_a_dead_workers_job_and_rejects_its_token(minimal_c
     job_id = str(cluster.execute("submit", "pay"))
 
     def claim() -> int:
+        deadline = time.monotonic() + 10 * LEASE_S
         while (claimed := cluster.execute("claim")) is None or claimed["id"] != job_id:
-            time.sleep(0.5)
+            assert time.monotonic() < deadline
+            time.sleep(0.5)  # Each claim is a log entry.
         return int(claimed["token"])
 
     stale = claim()

@@ -134,15 +134,15 @@ class WindowPanels:
             self._tooltip = ""
             self._surface.show_tooltip("", name, 0, 0)
 
-    def open_menu(self, items: Sequence[MenuItem], pointer: PointerEvent) -> None:
+    def open_menu(self, items: Sequence[MenuItem], pointer: PointerEvent, *, at_pointer: bool = False) -> None:
         """Open a menu next to the element that was clicked, or next to the pointer if that is not rectangular.
 
         The menu opens to the right, unless it would then cover the next panel.
         """
         target = self.clickable_element_at(pointer)
         region = next(area.region for area in self.clickable_areas[pointer.panel] if area.target == target)
-        if not isinstance(region, Box) or (target is not None and target[0] == "worker"):
-            region = Box(pointer.x, pointer.y, pointer.x, pointer.y)  # Next to a worker is another worker.
+        if at_pointer or not isinstance(region, Box):
+            region = Box(pointer.x, pointer.y, pointer.x, pointer.y)
         beside = region
         width = MENU_MARGINS + max((self._surface.measure_text_width(item.label, "body") for item in items), default=0)
         if beside.x1 + width > self.boxes[pointer.panel].width and beside.x0 > width:
