@@ -30,6 +30,7 @@ from glassraft.util.text_file_decoding import parse_json
 
 OPTION_COLUMNS: Final = tuple(name for name in JOB_OPTIONS_BY_NAME if name != "trace")
 
+_LEADING_ZERO_RE: Final = re.compile(r"0[0-9]+")
 _DECIMAL_COMMA_RE: Final = re.compile(r"-?(0|[1-9][0-9]*|[1-9][0-9]{0,2}(\.[0-9]{3})+),[0-9]+")
 _POINT_BEFORE_THREE_DIGITS_RE: Final = re.compile(r"-?[1-9][0-9]{0,2}\.[0-9]{3}")
 
@@ -147,21 +148,16 @@ class UntypedCell(ArgumentCell):
 
     def __init__(self, parameter: inspect.Parameter) -> None:
         super().__init__(parameter)
-        self._first_cell = ""
-        self._has_only_digits_of_one_length = True
-        self._has_leading_zero = False
+        self._holds_codes = False
         self._examples: dict[bool, tuple[int, str]] = {}
         """The line and the contents of the first cell that is text (True), and of the first that is not (False)."""
 
     def survey(self, text: str) -> None:
         """Record a filled cell. Call this for the whole column before `parse`."""
-        self._first_cell = self._first_cell or text
-        self._has_only_digits_of_one_length &= text.isdecimal() and len(text) == len(self._first_cell)
-        self._has_leading_zero |= text[0] == "0" and len(text) > 1
+        self._holds_codes |= str in self._types and bool(_LEADING_ZERO_RE.fullmatch(text.strip()))
 
     def parse(self, text: str, numbers: NumberFormat) -> Any:
-        holds_codes = self._has_leading_zero and self._has_only_digits_of_one_length  # such as 01067 and 10115
-        return text if holds_codes and str in self._types else super().parse(text, numbers)
+        return text if self._holds_codes and not text.startswith('"') else super().parse(text, numbers)
 
     def reject_mixed_types(self, line: int, text: str, value: Any) -> None:
         """Raise `BadArgument` if either this cell's value or an earlier one is text, but not both."""
