@@ -11,6 +11,7 @@ from types import SimpleNamespace
 import pytest
 
 from glassraft import JobQueue
+from glassraft.auth import secret_generation
 from glassraft.auth.credentials import load_user_credentials
 from glassraft.auth.secret_generation import make_certificates
 from glassraft.cli.commands import doctor as doctor_command
@@ -96,6 +97,21 @@ def test_untrusted_certificate_remedy_is_new_certificate(make_config: MakeConfig
     command = format_command("certs", config.tls, "--node", "1=127.0.0.1", "--config", config.path)
     assert finding.to_do == f"create a new certificate and restart the node with it: {command}"
     assert state is None
+
+
+@pytest.mark.skipif(shutil.which("openssl") is None, reason="openssl is not installed")
+@pytest.mark.parametrize("flaw", [("keyUsage = critical, keyCertSign, cRLSign", ""), ("critical, CA:TRUE", "CA:TRUE")])
+def test_ca_without_a_required_extension_must_be_replaced(make_config, tmp_path, monkeypatch, flaw):
+    template = secret_generation._OPENSSL_CONFIG_TEMPLATE.replace(*flaw)
+    monkeypatch.setattr(secret_generation, "_OPENSSL_CONFIG_TEMPLATE", template)
+    make_certificates(tmp_path / "tls", "test", {1: "127.0.0.1"})
+    config = make_config(1, tls="tls")
+    [node] = config.nodes
+    server = RpcServer(node.host, node.port, tls=make_server_context(tmp_path / "tls", 1))
+    server.start()
+    [[finding], _] = check_node(config, node, load_user_credentials(config))
+    server.stop()
+    assert finding.to_do.startswith("replace the certificate authority")
 
 
 @pytest.mark.skipif(shutil.which("openssl") is None, reason="openssl is not installed")
