@@ -10,8 +10,8 @@ Import this module lazily, because asyncio is slow to import and most processes 
 import asyncio
 import atexit
 import threading
-from collections.abc import Awaitable
-from concurrent.futures import ThreadPoolExecutor
+from collections.abc import Awaitable, Callable
+from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import closing, suppress
 from contextvars import Context, ContextVar, copy_context
 from typing import Any, Final
@@ -42,6 +42,19 @@ class _Call:
     def cancel(self) -> None:
         assert self.task is not None, "callbacks run in the order in which they were scheduled"
         self.task.cancel()
+
+
+class _ContextFreePool(ThreadPoolExecutor):
+    """A pool whose calls start with an empty context, even if its threads have inherited that of another job."""
+
+    def submit(self, function: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Future[Any]:
+        return super().submit(Context().run, function, *args, **kwargs)
+
+
+def _make_loop() -> asyncio.AbstractEventLoop:
+    loop = asyncio.new_event_loop()
+    loop.set_default_executor(_ContextFreePool(thread_name_prefix="asyncio"))
+    return loop
 
 
 class SharedEventLoop:
@@ -98,7 +111,7 @@ class SharedEventLoop:
         with self._changed:
             loop = self._worker_loop
             if loop is None or loop.is_closed():
-                loop = self._own_loop = self._own_loop or asyncio.new_event_loop()
+                loop = self._own_loop = self._own_loop or _make_loop()
             self._calls.add(call)
         loop.call_soon_threadsafe(self._start, loop, call, context)
         try:
