@@ -545,3 +545,14 @@ def test_only_a_final_failure_is_logged_with_its_exception(
 def test_failure_is_left_to_the_worker_if_the_process_has_no_log_handler(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(logging.root, "handlers", [])
     assert not run_sync(fail).is_logged
+
+
+@pytest.mark.parametrize("register", [around_job, before_job, after_job, on_job_failure, on_process_start])
+def test_hook_that_is_registered_during_a_job_fails_it(run: Run, register: Any) -> None:
+    outcome = run(lambda: register(lambda *_: None))
+    assert "is registered too late for the running job j1 t" in outcome.error
+    assert not hooks.has_registered_hooks()
+
+
+def test_stop_hook_can_be_registered_during_a_job(run: Run) -> None:
+    assert run(lambda: on_process_stop(lambda: None) and None).ok
