@@ -7,6 +7,7 @@ import pytest
 
 from glassraft import JobQueue
 from glassraft.embedded import catch_up_clock
+from glassraft.embedded.clock import Clock
 from glassraft.testing import ManualClock
 from tests.replica.fakes import FakeClock
 
@@ -33,3 +34,14 @@ def test_time_runs_at_half_speed_until_the_clock_catches_up(monkeypatch: pytest.
         source.move(20)
         monotonic.now += 20
         assert (clock.now_ms(), bool(clock.warning)) == (expected_ms, warns)
+
+
+def test_temporary_queue_follows_a_patched_clock(monkeypatch):
+    now_s = time.time()
+    with JobQueue.embedded() as queue:
+        job = queue.submit("t", at=now_s + 86_400)
+        with monkeypatch.context() as patch:
+            patch.setattr(time, "monotonic", time.time)  # As under freezegun.
+            assert queue.submit("t", at=now_s + 86_400).state == "scheduled"
+        monkeypatch.setattr(Clock, "now_ms", lambda _: int((now_s + 2 * 86_400) * 1_000))
+        assert job.state == "ready"
