@@ -12,7 +12,7 @@ from typing import Any
 from glassraft.client.addresses import ClusterLocation, default_cluster_location, hide_default_cluster, resolve_cluster
 from glassraft.client.transport import Transport
 from glassraft.embedded.clock import Clock
-from glassraft.errors import BadArgument
+from glassraft.errors import BadArgument, NoQueue
 from glassraft.rpc.leader_client import LeaderClient
 from glassraft.tasks.default_queue import worker_queue
 
@@ -44,14 +44,22 @@ def is_django_test_running() -> bool:
 
     Production code can have every public sign of that, such as `mail.outbox` or an import of `django.test`.
     """
-    return hasattr(getattr(sys.modules.get("django.test.utils"), "_TestState", None), "saved_data")
+    utils = sys.modules.get("django.test.utils")
+    if utils is None:
+        return False
+    if not hasattr(utils, "_TestState") and hasattr(sys.modules.get("django.core.mail"), "outbox"):
+        raise NoQueue(
+            "this version of Django does not reveal whether its tests are running: upgrade Glassraft, or use "
+            "glassraft.testing.isolated_queue() in the tests"
+        )
+    return hasattr(getattr(utils, "_TestState", None), "saved_data")
 
 
 def _find_test_transport() -> Transport | None:
     if _test_transport is None and is_django_test_running():
-        from glassraft.client import django_test_queue  # Imported lazily because it loads server code.
+        from glassraft.client import per_test_queue  # Imported lazily because it loads server code.
 
-        return django_test_queue.TRANSPORT
+        return per_test_queue.TRANSPORT
     return _test_transport
 
 

@@ -5,6 +5,7 @@ import re
 import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor
+from decimal import Decimal
 from unittest.mock import Mock
 
 import pytest
@@ -216,6 +217,7 @@ def test_wait_through_the_applications_client_notices_the_stopped_clock(no_clust
 
 
 FIXTURE_ORDER_TESTS = """
+import os
 import pytest
 from glassraft import JobQueue, NoCluster
 
@@ -231,9 +233,18 @@ def app():
 def test_with_fixture(app, job_queue):
     assert job_queue.list()["jobs"] == []
 
-def test_without_fixture():
+@pytest.fixture(scope="session")
+def seed():
+    client.submit("seed")
+
+@pytest.mark.parametrize("repetition", range(2))
+def test_without_fixture(seed, repetition):
+    client.submit("t")
+    assert len(client.list(task="t")["jobs"]) == 1
+
+def test_client_with_an_address_reaches_its_cluster():
     with pytest.raises(NoCluster):
-        client.submit("t")
+        JobQueue(os.environ["GLASSRAFT_CLUSTER"], timeout_s=0.05).submit("t")
 
 class TestOwnFixture:
     @pytest.fixture
@@ -247,12 +258,23 @@ class TestOwnFixture:
 
 
 @pytest.mark.lengthy
-def test_fixture_that_precedes_job_queue_does_not_reach_the_cluster(closed_address, tmp_path, monkeypatch):
+def test_no_test_or_fixture_reaches_the_default_cluster(closed_address, tmp_path, monkeypatch):
     (tmp_path / "test_app.py").write_text(FIXTURE_ORDER_TESTS, encoding="utf-8")
     monkeypatch.setenv("PYTHONPATH", str(ROOT))
     monkeypatch.setenv("PYTEST_DISABLE_PLUGIN_AUTOLOAD", "1")
     process = subprocess.run([sys.executable, "-m", "pytest"], cwd=tmp_path, capture_output=True, text=True)
     assert process.returncode == 0, process.stdout
+
+
+def test_assert_submitted_allows_defaults_that_are_not_json():
+    @task
+    def bill(customer, fee=Decimal(1), lines=(1, 2), marker=NoQueue): ...
+
+    with isolated_queue():
+        bill.submit("ada")
+        assert_submitted(bill, "ada", lines=[1, 2])
+        with pytest.raises(AssertionError):
+            assert_submitted(bill, "ada", fee="1")
 
 
 def test_application_factory_cannot_replace_the_tests_queue(closed_address):

@@ -37,8 +37,8 @@ START_BY_PROGRAM = {
 }
 ON_REQUEST = {
     "glassraft.client.backup",
-    "glassraft.client.django_test_queue",
     "glassraft.client.inline_execution",
+    "glassraft.client.per_test_queue",
     "glassraft.embedded.transport",
     "glassraft.tasks.pydantic_codec",
     "glassraft.util.build_id",

@@ -20,8 +20,8 @@ django.setup()
 
 from django.core.management import call_command
 from django.test import Client
-from django.test.utils import setup_test_environment
-setup_test_environment()
+from django.test.runner import DiscoverRunner
+DiscoverRunner().setup_test_environment()
 call_command("migrate", verbosity=0)
 
 ada, bob = Client(), Client()

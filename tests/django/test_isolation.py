@@ -98,6 +98,7 @@ import django, pytest
 django.setup()
 from django.core import mail
 from django.test import Client, utils
+from glassraft import NoQueue
 from shop.tasks import add
 
 Client().get("/missing")
@@ -105,7 +106,13 @@ mail.get_connection("django.core.mail.backends.locmem.EmailBackend")
 assert mail.outbox == []
 add.enqueue("production", "")
 utils.setup_test_environment()
+with pytest.raises(NoQueue, match="no test is running"):
+    add.enqueue("in a script", "")
+import django.test.runner
 add.enqueue("in the tests", "")
+with pytest.MonkeyPatch.context() as patch, pytest.raises(NoQueue, match="upgrade Glassraft"):
+    patch.delattr(utils, "_TestState")
+    add.enqueue("in a later Django", "")
 utils.teardown_test_environment()
 add.enqueue("after the tests", "")
 """
@@ -125,7 +132,7 @@ def test_jobs_of_a_fixture_that_precedes_job_queue_are_discarded(address: str, q
     environment["GLASSRAFT_CLUSTER"] = str(tmp_path / "missing.json")  # The settings take precedence.
     process = run([sys.executable, "-m", "pytest"], tmp_path, environment)
     assert process.returncode == 0, process.stdout
-    assert take_first_arguments(queue) == ["kept client", "without job_queue", "selected"]
+    assert take_first_arguments(queue) == ["selected"]
 
 
 @pytest.mark.lengthy

@@ -1,4 +1,4 @@
-"""The queue that replaces the default cluster while Django's tests run, as `mail.outbox` replaces the mail server.
+"""The queue that replaces the default cluster under Django's tests and the pytest plugin.
 
 Neither Django nor unittest announces the start of a test. Each call therefore checks which test is running, and opens
 an empty queue if that has changed. Tests that submit nothing open none.
@@ -12,9 +12,10 @@ import unittest
 from typing import Any, Final
 
 from glassraft.embedded.transport import DEFAULT_TIMEOUT_S, EmbeddedTransport
+from glassraft.errors import NoQueue
 
 
-class DjangoTestTransport:
+class PerTestTransport:
     """A transport to the running test's embedded queue. All threads share it, including that of a live server."""
 
     def __init__(self) -> None:
@@ -27,6 +28,7 @@ class DjangoTestTransport:
         with self._lock:
             test = _identify_running_test()
             if self._transport is None or test != self._test:
+                _check_test_runner(test)
                 self.close()
                 self._test = test
                 self._transport = EmbeddedTransport()
@@ -41,7 +43,16 @@ class DjangoTestTransport:
                 self._transport = None
 
 
-def _identify_running_test() -> object:
+def _check_test_runner(test: tuple[object, ...]) -> None:
+    """Raise `NoQueue` in a script or shell, whose jobs would vanish. Django's runner also migrates before its tests."""
+    if not any(test) and "django.test.runner" not in sys.modules:
+        raise NoQueue(
+            "Django's setup_test_environment() has hidden the cluster, but no test is running: call "
+            "teardown_test_environment() to reach the cluster, or use glassraft.testing.isolated_queue()"
+        )
+
+
+def _identify_running_test() -> tuple[object, ...]:
     """Return a value that changes when pytest or a runner of unittest starts a test.
 
     A new `mail.outbox` is no such value, because tests also assign one to discard their mail.
@@ -60,4 +71,4 @@ def _find_pytest_name_in_stacks() -> str:
     return ""
 
 
-TRANSPORT: Final = DjangoTestTransport()
+TRANSPORT: Final = PerTestTransport()
