@@ -14,10 +14,9 @@ from pydantic.fields import FieldInfo
 from pydantic_core import to_json
 
 from glassraft.tasks.annotation_schema import AnnotationSchema
+from glassraft.tasks.model_marks import DEFAULTS_KEY, UNSET_KEY
 from glassraft.tasks.value_parts import (
-    DEFAULTS_KEY,
     JSON_SCALAR_TYPES,
-    UNSET_KEY,
     ValueChanged,
     find_field_name,
     get_fields,
