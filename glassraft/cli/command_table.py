@@ -45,6 +45,7 @@ COMMAND_TABLE: Final[Mapping[str, Mapping[str, Command]]] = {
     "run workers": {
         "tasks": Command("run_worker", "list the available tasks"),
         "worker": Command("run_worker", "start a worker that runs jobs until you stop it"),
+        "declarations": Command("declarations", "list or remove the tasks' options that apply to jobs by name"),
         "workers": Command("workers", "list workers, or stop a worker from claiming jobs"),
     },
     "operate a cluster": {

@@ -6,15 +6,28 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
 from glassraft.errors import BadArgument
-from glassraft.jobqueue.commands.job_options import JOB_OPTION_VALIDATORS, WITHOUT
-from glassraft.jobqueue.states import CANCELLED, DEAD
+from glassraft.jobqueue.commands.job_options import COMPLETE, JOB_OPTION_VALIDATORS, WITHOUT
+from glassraft.jobqueue.states import CANCELLED, DEAD, SUCCEEDED
 from glassraft.tasks.job_specs import get_dependencies
+from glassraft.util.plurals import format_count
 
 _BACKOFF_FIELDS: Final = ("base_ms", "factor", "cap_ms", "delays")
 
 
 def is_exported(value: Any) -> bool:
     return isinstance(value, Mapping) and value.get("submitted_ms") is not None
+
+
+def select_exported_jobs(entries: Sequence[tuple[int, Any]], name: str, done: str | None) -> Sequence[tuple[int, Any]]:
+    """Skip or repeat the succeeded and cancelled jobs as `done` says. Without it, reject a file that mixes them in."""
+    others = [each for each in entries if not (is_exported(each[1]) and each[1].get("state") in (SUCCEEDED, CANCELLED))]
+    if done is None and 0 < len(others) < len(entries):
+        raise BadArgument(
+            f"{name} mixes {format_count(len(entries) - len(others), 'succeeded or cancelled job')} with "
+            f"{format_count(len(others), 'other job')}, so none was submitted: add `--done skip` to submit only the "
+            "others, or `--done repeat` to run all again"
+        )
+    return others if done == "skip" else entries
 
 
 def sort_exported_jobs(entries: Sequence[tuple[int, Any]]) -> Sequence[tuple[int, Any]]:
@@ -47,6 +60,7 @@ def make_submittable(exported: Mapping[str, Any]) -> dict[str, Any]:
     fields = {**omit_max_attempts_unless_given(exported), "after": after}
     copied = {*JOB_OPTION_VALIDATORS, WITHOUT}.difference(obsolete)
     job = {name: value for name, value in fields.items() if name in copied}
+    job[COMPLETE] = True
     backoff = {part: exported[f"backoff_{part}"] for part in _BACKOFF_FIELDS if f"backoff_{part}" in exported}
     if "delays" in backoff:
         backoff = {"delays_ms": json.loads(backoff["delays"])}
@@ -56,10 +70,7 @@ def make_submittable(exported: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def _make_handler_submittable(stored: Mapping[str, Any]) -> dict[str, Any]:
-    handler = {name: json.loads(value) if name in ("args", "kwargs") else value for name, value in stored.items()}
-    if "backoff" in handler:
-        handler["backoff"] = _make_backoff_submittable(handler["backoff"])
-    return handler
+    return {name: _make_backoff_submittable(value) if name == "backoff" else value for name, value in stored.items()}
 
 
 def _make_backoff_submittable(stored: Mapping[str, Any]) -> Mapping[str, Any]:

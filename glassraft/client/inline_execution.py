@@ -11,10 +11,11 @@ from typing import TYPE_CHECKING, Any, Final
 
 from glassraft.api_types import ClaimedJob
 from glassraft.client.client import JobQueue
+from glassraft.client.outcome_sending import send_outcomes
 from glassraft.embedded.clock import ManualClock
 from glassraft.errors import BadArgument, GlassraftError, JobFailed
 from glassraft.jobqueue.canonical_json import parse
-from glassraft.jobqueue.commands.records import NON_RETRYABLE_COMPLETION_ERRORS, Renewal
+from glassraft.jobqueue.commands.records import NON_RETRYABLE_COMPLETION_ERRORS, Release, Renewal
 from glassraft.jobqueue.states import DEAD, READY, SCHEDULED
 from glassraft.jobqueue.validators import HOUR_MS, SECOND_MS
 from glassraft.jobqueue.wording import reword_stored_message
@@ -139,7 +140,12 @@ def report_unsuccessful_attempt(queue: JobQueue, job: ClaimedJob, outcome: Attem
         error = outcome.error
         state = queue.fail(job["id"], job["token"], error, outcome.traceback, retry=outcome.retry)
     else:
-        state = queue.release(job["id"], job["token"], outcome.snooze_s, outcome.error)
+        delay_ms = round(1_000 * outcome.snooze_s)
+        release = Release(job["id"], job["token"], delay_ms, outcome.error, pending_calls=outcome.pending_calls)
+        [response] = send_outcomes(queue, [release])
+        if not response["ok"]:
+            raise Fault.named(response["why"], response["message"])
+        state = response["state"]
         if state != DEAD:
             return None
         error = reword_stored_message(queue.get(job["id"]).get("error", ""))

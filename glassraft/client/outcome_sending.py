@@ -26,7 +26,8 @@ def _to_tuple(outcome: Outcome) -> tuple[Any, ...]:
     if isinstance(outcome, Completion):
         return outcome.job, outcome.token, outcome.result, outcome.submit
     if isinstance(outcome, Release):
-        flags = outcome.kind.value + (False, False)[len(outcome.kind.value) :]  # The first two are always present.
+        given = outcome.list_optional_fields()
+        flags = (*given, *(False, False)[len(given) :])  # The first two are always present.
         return outcome.job, outcome.token, outcome.delay_ms / 1_000, outcome.reason, *flags
     return tuple(outcome.to_wire())
 

@@ -58,6 +58,11 @@ def queue_settings_to_wire(settings: Mapping[str, Any]) -> dict[str, Any]:
     for name in RATE_LIMIT_SETTING_NAMES:
         if wire.get(name) is not None and not isinstance(wire[name], WireFormatRateLimit):
             match wire[name]:
+                case list([starts, int(period)]):
+                    raise BadArgument(
+                        f"{name} {wire[name]} is ambiguous, because a saved rate has its period in milliseconds: give "
+                        f'a tuple ({starts}, SECONDS), or a period with a unit, as in [{starts}, "{period}ms"]'
+                    )
                 case (starts, seconds):
                     wire[name] = [starts, duration_to_ms(seconds)]
                 case other:

@@ -117,6 +117,7 @@ FIELD_VALIDATORS_BY_TYPE_NAME: Final[Mapping[str, FieldValueType]] = {
     "id?": FieldValueType(int | None, "a node ID, or null"),
     "ids": FieldValueType(NodeIds, "a list of node IDs"),
     "indexes": FieldValueType(LogIndexes, "a list of log indexes"),
+    "strings": FieldValueType(Sequence[str], "a list of strings"),
     "names": FieldValueType(
         Mapping[int, str], '{"id": "host:port"}', lambda names: {int(id): name for id, name in names.items()}
     ),

@@ -417,6 +417,13 @@ class Schedule(EventRecord, name="schedule"):
     reason: Annotated[str | None, "why the run was skipped or rejected"] = None
 
 
+class Declaration(EventRecord, name="declaration"):
+    """An applied entry changed the options that a task's jobs get if they are submitted by name."""
+
+    task: Annotated[str, "the task's name"]
+    queues: Annotated[Sequence[str], "the queue of each of its declarations; with several, the name is ambiguous"]
+
+
 class Trouble(EventRecord, name="trouble"):
     """A health warning: the node keeps running, but an operator should act."""
 

@@ -20,7 +20,8 @@ CANCELLED: Final = "cancelled"
 STATE_OF_NONEXISTENT_JOB: Final = ""
 """Pseudo-state of a job before it is submitted and after it is purged or pruned."""
 
-UNFINISHED_STATES: Final = (WAITING, SCHEDULED, READY, RUNNING)
+QUEUED_STATES: Final = (WAITING, SCHEDULED, READY)
+UNFINISHED_STATES: Final = (*QUEUED_STATES, RUNNING)
 FINISHED_STATES: Final = (SUCCEEDED, DEAD, CANCELLED)
 STATES: Final = (*UNFINISHED_STATES, *FINISHED_STATES)
 
@@ -40,6 +41,8 @@ TRANSITIONS: Final[Mapping[str, Mapping[str, tuple[str, ...]]]] = {
     "submitted": {STATE_OF_NONEXISTENT_JOB: (READY, SCHEDULED, WAITING)},
     "came_due": {SCHEDULED: (READY,)},
     "updated": {WAITING: (WAITING,), SCHEDULED: (SCHEDULED, READY), READY: (READY, SCHEDULED)},
+    "moved": {WAITING: (WAITING,), SCHEDULED: (SCHEDULED, READY), READY: (READY,)},
+    "move_refused": {WAITING: (DEAD,), SCHEDULED: (DEAD,), READY: (DEAD,)},
     "taken": {READY: (RUNNING,)},
     "completed": {RUNNING: (SUCCEEDED,)},
     "failed": _TRANSITIONS_AFTER_ATTEMPT,

@@ -54,6 +54,16 @@ DEFAULT_COMMAND_SIZE_LIMITS: Final = SizeLimits()
 LOOSEST_COMMAND_SIZE_LIMITS: Final = SizeLimits(max_payload_bytes=MAX_PAYLOAD_BYTES)
 """The highest possible size limits, used by clients that do not know the limits configured in the cluster."""
 
+
+def check_request_size(text: str, name: str) -> None:
+    """Reject JSON that cannot fit into a command. While a node parsed it, that node could send no heartbeats."""
+    if len(text) > (limit := DEFAULT_COMMAND_SIZE_LIMITS.max_command_bytes):
+        raise TooLarge(
+            f"{name} has {len(text):,} bytes of JSON; the limit is {limit:,}: store large values in a file or "
+            "database, and pass a reference to them"
+        )
+
+
 Validator: TypeAlias = Callable[[Any], Any]
 """A function that validates one field of a command and returns its normalised value, or raises `BadArgument`."""
 

@@ -24,6 +24,7 @@ BOOKKEEPING_NAMES_AND_MEANINGS: Final = {
     "SetMachineVersion": ("upgrade", "enables new commands"),
     **dict.fromkeys(("SetQueue", "DropQueue", "SetCluster"), ("settings", "changes a setting")),
     **dict.fromkeys(("SetSchedule", "DropSchedule"), ("schedule", "changes a periodic job")),
+    **dict.fromkeys(("Declare", "DropDeclaration"), ("task", "changes a task's options")),
     **dict.fromkeys(("OpenBatch", "CloseBatch"), ("batch", "opens or closes a batch")),
 }
 

@@ -20,6 +20,8 @@ CAUSE_PHRASES: Final[Mapping[str | None, str]] = {
     "deadline_passed": "its deadline passed",
     "dependency_ended": "a dependency did not succeed",
     "updated": "at a client's request",
+    "moved": "it moves to its task's queue",
+    "move_refused": "it cannot move to its task's queue",
 }
 """The words for each cause that the change of state does not imply."""
 

@@ -14,7 +14,7 @@ EVENT_TYPES_BY_KIND: Final[Mapping[str, tuple[str, ...]]] = {
     "election": ("term", "role", "leader", "vote", "votes", "pre_vote", "pre_votes", "transfer"),
     "replication": ("append", "truncate", "commit", "progress"),
     "job": ("apply", "lease_expired", "rejected", "payment"),
-    "worker": ("worker",),
+    "worker": ("worker", "declaration"),
     "snapshot": ("compact", "snapshot", "doubt", "install"),
     "membership": ("membership",),
     "network": ("links", "slow_replication", "lost"),

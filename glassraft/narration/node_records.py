@@ -8,6 +8,7 @@ from typing import Final, Literal
 
 from glassraft.events.last_run import RunEnding
 from glassraft.narration.statement import Statement
+from glassraft.util.plurals import format_list
 
 Level = Literal["info", "warning", "error"]
 
@@ -164,6 +165,25 @@ class WarningChanged(NodeRecord):
     @property
     def level(self) -> Level:
         return "info" if self.is_over else "warning"
+
+
+@dataclass(frozen=True)
+class DeclarationChanged(NodeRecord):
+    task: str
+    queues: tuple[str, ...]
+
+    @property
+    def text(self) -> str:
+        match self.queues:
+            case ():
+                return f"removes the declaration of task {self.task}"
+            case (queue,):
+                return f"stores a new declaration of task {self.task}, whose jobs go to queue {queue}"
+        return f"stores declarations of task {self.task} for the queues {format_list(self.queues)}, so a job needs one"
+
+    @property
+    def level(self) -> Level:
+        return "warning" if len(self.queues) > 1 else "info"
 
 
 @dataclass(frozen=True)

@@ -282,6 +282,8 @@ def _describe_without_history(event: EventRecord, node: ReplayedNode) -> NodeRec
             return node_records.Verbatim(node.id, event.text)
         case records.Trouble():
             return node_records.WarningChanged(node.id, event.text, event.over)
+        case records.Declaration() if node.role == "leader":
+            return node_records.DeclarationChanged(node.id, event.task, tuple(event.queues))
         case records.SlowReplication() if event.ending is not None:
             return SlowReplicationEnded(node.id, event.index, event.ending)
         case records.SlowReplication() if event.index != node.slow_index:

@@ -7,13 +7,15 @@ The leader timestamps every command with it. These rules keep it stable:
 - With an even number of samples it does the same, but stays between the middle two. If one of three nodes is
   silent, there is no way to know which of the other two is wrong.
 - Delayed messages have no effect, provided that others arrived promptly.
-- It follows a forward jump of the median at once, because that is how a host's sleep appears to its nodes.
+- It follows a forward jump of the median at once, because that is how a host's sleep appears to its nodes. The leader
+  sees its own clock jump a heartbeat before the others', and rejects durations that count from now in between.
 - A jump of many days cannot be undone, so it is accepted only if it persists. Such a jump occurs, for example, when
   all nodes share one host whose clock is set wrongly. Until then, the leader rejects durations that count from now.
 
 The caller supplies all clock readings: monotonic time in seconds and wall time in milliseconds.
 """
 
+import math
 from collections.abc import Iterable
 from typing import NamedTuple
 
@@ -35,6 +37,9 @@ CLOCK_JUMP_CONFIRM_DELAY_S = 60.0
 
 A new leader accepts the jump at once, because the cluster may have had no leader for that long.
 """
+
+MIN_OWN_JUMP_MS = 1_000
+"""Smallest forward jump of a node's own clock for which it waits to see whether the other clocks have jumped too."""
 
 CATCH_UP_SPEED = 0.5
 """Speed of cluster time, relative to real time, while it is ahead of the clocks."""
@@ -61,6 +66,8 @@ class ClusterClock:
         self._last_timestamp_at = 0.0
         self._is_starting = True
         self._jump_detected_at: float | None = None
+        self._own_offset_ms = math.inf
+        self._own_jump_at = -math.inf
         self.last_jump_ms = 0
         """Milliseconds by which cluster time jumped at the last timestamp, as after a suspend or clock change."""
         self.unconfirmed_jump_ms = 0.0
@@ -94,6 +101,7 @@ class ClusterClock:
 
     def next_timestamp(self, now: float, wall_ms: int) -> int:
         """Return the timestamp for a new command, in Unix milliseconds. Timestamps never decrease."""
+        self._watch_own_clock(now, wall_ms)
         medians = self._median_clock_bounds_ms(now, wall_ms)
         extrapolated_ms = self._last_timestamp_ms + (now - self._last_timestamp_at) * 1000
         self._last_timestamp_ms, self._last_timestamp_at = self._estimate_time_ms(now, wall_ms, medians), now
@@ -104,6 +112,17 @@ class ClusterClock:
     def read_ms(self, now: float, wall_ms: int) -> int:
         """Return the current cluster time in Unix milliseconds, without issuing a timestamp."""
         return int(self._estimate_time_ms(now, wall_ms, self._median_clock_bounds_ms(now, wall_ms)))
+
+    def may_be_about_to_jump(self, now: float, wall_ms: int) -> bool:
+        """Return whether this node's clock has jumped ahead of cluster time so recently that the others may follow."""
+        self._watch_own_clock(now, wall_ms)
+        return now - self._own_jump_at <= self._sample_ttl_s and wall_ms - self.read_ms(now, wall_ms) > MIN_OWN_JUMP_MS
+
+    def _watch_own_clock(self, now: float, wall_ms: int) -> None:
+        offset_ms = wall_ms - now * 1000
+        if offset_ms - self._own_offset_ms > MIN_OWN_JUMP_MS:
+            self._own_jump_at = now
+        self._own_offset_ms = offset_ms
 
     def lead_ms(self, now: float, wall_ms: int) -> float:
         """Return the milliseconds by which cluster time is ahead of the median clock, or 0 without a majority."""

@@ -15,7 +15,7 @@ BUILT_IN_OPERATIONS: Final = frozenset(
     (
         *("Submit", "Take", "Extend", "Complete", "Fail", "Release", "Cancel", "Retry", "Purge", "Update"),
         *("OpenBatch", "CloseBatch", "SetQueue", "DropQueue", "SetCluster", "SetMachineVersion", "Tick"),
-        *("SetSchedule", "DropSchedule", "RunSchedule", "FireSchedule"),
+        *("SetSchedule", "DropSchedule", "RunSchedule", "FireSchedule", "Declare", "DropDeclaration"),
     )
 )
 """The operations whose arguments and results stay out of the logs."""

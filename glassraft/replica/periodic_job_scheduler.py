@@ -93,7 +93,7 @@ class PeriodicJobScheduler:
 def encode_schedule_run(schedule: Schedule, now_ms: int, rejection: str = "", *, is_paused: bool = False) -> str | None:
     """Return the arguments of the command that runs a due schedule, or None if this host lacks its time zone.
 
-    Due times are skipped while the whole cluster is paused, as it is after a restore from a backup.
+    Due times are skipped during the pause after a restore from a backup. In any other pause, no schedule is due.
     """
     assert schedule.due_ms is not None
     try:

@@ -13,6 +13,7 @@ from typing import Any, Final, Protocol, TypeVar
 from glassraft.errors import BadArgument
 from glassraft.events.writer import EventWriter
 from glassraft.jobqueue.canonical_json import parse
+from glassraft.jobqueue.validators import check_request_size
 from glassraft.raft.configuration import Address
 from glassraft.replica.job_completion_waiters import JobWaiters
 from glassraft.replica.loop_inputs import Completion, Input, JobClaimRequest, RequestNotServed, RequestResult
@@ -247,6 +248,7 @@ def require_leader(backend: QueueBackend) -> int:
 
 def parse_json_param(text: str, name: str) -> Any:
     """Parse an RPC parameter that contains JSON, or raise a `BadArgument` that names the parameter."""
+    check_request_size(text, f"the parameter {name}")
     try:
         return parse(text)
     except BadArgument as error:

@@ -10,6 +10,7 @@ from pathlib import Path
 
 from glassraft.rpc.leader_search import KnownNodes
 from glassraft.simulation.actors.clients import Client
+from glassraft.simulation.actors.declarer import Declarer
 from glassraft.simulation.actors.follow_up_job_workers import WorkflowWorker
 from glassraft.simulation.actors.job_admin import JobAdmin
 from glassraft.simulation.actors.map_callers import MapCallers
@@ -66,7 +67,7 @@ class RandomWorld(World):
             Client(self, f"c{number}", self.random_stream(f"c{number}"), concurrency, settings.client_interval_s)
             for number, concurrency in enumerate(settings.client_concurrency, 1)
         ]
-        self.admins: list[JobScheduleAdmin | JobAdmin | MapCallers | WorkflowRetrier | DiskWipeRecovery] = []
+        self.admins: list[JobScheduleAdmin | JobAdmin | MapCallers | WorkflowRetrier | Declarer | DiskWipeRecovery] = []
         """The simulated administrators, which manage jobs, job schedules and the recovery of a wiped node."""
         if settings.max_schedules:
             self.admins.append(JobScheduleAdmin(self, self.random_stream("planner"), settings.max_schedules))
@@ -76,6 +77,8 @@ class RandomWorld(World):
             self.admins.append(MapCallers(self, self.random_stream("maps")))
         if settings.workflow_retries:
             self.admins.append(WorkflowRetrier(self, self.random_stream("retrier")))
+        if settings.declarations:
+            self.admins.append(Declarer(self, self.random_stream("declarer")))
         self._worker_counter = count(1)
         self.workers = [self._make_worker(slot) for slot in range(settings.workers)]
 

@@ -60,6 +60,8 @@ class Settings:
     """Whether the workload includes named maps, which are interrupted and repeated."""
     workflow_retries: bool = False
     """Whether the workload includes workflows that an operator cancels and then retries."""
+    declarations: bool = False
+    """Whether the tasks' declarations change during the run. This needs the mixed workload."""
     prefetch: bool = False
     """Whether workers claim extra jobs ahead of their free slots, and follow the rules that bound the starts."""
     specialised_workers: bool = False

@@ -17,6 +17,8 @@ class AttemptOutcome(NamedTuple):
     """Whether the failed job may be retried."""
     snooze_s: float | None = None
     """Seconds by which the task asked to postpone its job (`Snooze`), or None. `error` holds the reason."""
+    pending_calls: Sequence[int] = ()
+    """Fingerprints of the follow-up jobs that a snoozed job must request again (pending_calls.py)."""
     cancel: bool = False
     """Whether the task asked to cancel its job, with the reason in `error`."""
     is_unknown_task: bool = False

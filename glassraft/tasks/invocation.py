@@ -30,6 +30,7 @@ from glassraft.tasks.hook_context import HookContext
 from glassraft.tasks.hook_failures import HookFailure
 from glassraft.tasks.hooks import NO_HOOKS, JobLifecycleHooks, has_awaited_process_hook
 from glassraft.tasks.outcomes import Cancel, GiveUp, JobTimedOut, Snooze
+from glassraft.tasks.pending_calls import LOST_CALLS_MESSAGE, has_lost_calls, list_pending_calls
 from glassraft.tasks.portable_specs import make_portable
 from glassraft.tasks.registry import TASKS, Task
 from glassraft.tasks.typed_calls import suggest_typed_task
@@ -47,7 +48,7 @@ _CALLING_MODULES: Final = (
 
 
 class _InvalidResultError(BadArgument):
-    """A task's return value is not JSON-serializable or is too large."""
+    """A task's return value is not JSON-serializable or is too large, or it lacks follow-up jobs."""
 
 
 def run_task(
@@ -102,7 +103,7 @@ def _run_task_in_own_context(
                 return _outcome_from_result(task, context, result)
         except BaseException as error:
             on_error(error)
-            return _outcome_from_error(task, error, hook_context.failure, failure.has_logged)
+            return _outcome_from_error(task, context, error, hook_context.failure, failure.has_logged)
         finally:
             # A missing or closed stdout must not change the job's outcome.
             with suppress(Exception):
@@ -129,7 +130,7 @@ async def run_task_async(
                     result = await await_despite_repeated_cancellation(task, task.function(*args, **kwargs))
                 return _outcome_from_result(task, context, result)
         except BaseException as error:
-            return _outcome_from_error(task, error, hook_context.failure, failure.has_logged)
+            return _outcome_from_error(task, context, error, hook_context.failure, failure.has_logged)
 
 
 def may_retry_after_timeout(name: str, done: AttemptOutcome) -> bool:
@@ -215,6 +216,8 @@ def _outcome_from_result(task: Task[..., Any], job: CurrentJob, result: Any) -> 
     """Convert a task's return value to a successful outcome, or raise it if it is `Snooze`, `Cancel` or `GiveUp`."""
     if isinstance(result, Snooze | Cancel | GiveUp):
         raise result
+    if has_lost_calls(job):
+        raise _InvalidResultError(LOST_CALLS_MESSAGE)
     try:
         encoded = encode_payload(task.encode_result(result), "result")
     except BadArgument as error:
@@ -231,7 +234,7 @@ def _may_retry(task: Task[..., Any], error: BaseException, hook_failure: HookFai
 
 
 def _outcome_from_error(
-    task: Task[..., Any], error: BaseException, hook_failure: HookFailure | None, is_logged: bool
+    task: Task[..., Any], job: CurrentJob, error: BaseException, hook_failure: HookFailure | None, is_logged: bool
 ) -> AttemptOutcome:
     # `current_job().cancelled()` is also true after a timeout, so a task that only polls it has not chosen to escape
     # its retries. A task that is handling the interruption has.
@@ -239,7 +242,13 @@ def _outcome_from_error(
     match error:
         case Snooze():
             reason = str(error)[:MAX_ERROR_BYTES]
-            return AttemptOutcome(False, error=reason, snooze_s=error.seconds, is_deliberate=is_cleaning_up)
+            return AttemptOutcome(
+                False,
+                error=reason,
+                snooze_s=error.seconds,
+                pending_calls=list_pending_calls(job),
+                is_deliberate=is_cleaning_up,
+            )
         case Cancel():
             return AttemptOutcome(False, error=str(error)[:MAX_ERROR_BYTES], cancel=True, is_deliberate=is_cleaning_up)
         case _InvalidResultError():

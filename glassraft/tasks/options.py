@@ -7,11 +7,11 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Literal, TypedDict
 
 from glassraft.errors import BadArgument
-from glassraft.jobqueue.commands.job_options import OPEN_OPTION_BITS, check_job
+from glassraft.jobqueue.commands.job_options import OPEN_OPTION_BITS, OPTIONS_BEFORE_CLAIM, check_job
 from glassraft.tasks.job_specs import (
     DEFAULT_JOB_OPTIONS_BY_TASK,
     OPTIONS_REQUIRING_UNIQUE_KEY,
-    WIRE_NAME_BY_OPEN_OPTION,
+    WIRE_NAME_BY_DECLARED_OPTION,
     Duration,
     Instant,
     job_to_wire,
@@ -62,13 +62,22 @@ def encode_declared_options(tasks: Iterable[str]) -> Mapping[str, Mapping[str, A
     return {task: options for task in tasks if (options := encode_open_options(task, all_bits))}
 
 
+def encode_options_before_claim(options: Mapping[str, Any]) -> Mapping[str, Any]:
+    """Return those of a task's options that the cluster stores, in wire format."""
+    return job_to_wire(
+        {name: each for name, each in options.items() if WIRE_NAME_BY_DECLARED_OPTION.get(name) in OPTIONS_BEFORE_CLAIM}
+    )
+
+
 def encode_open_options(task: str, open_options: int) -> Mapping[str, Any]:
     """Return those of a task's options whose bits are set in `open_options`, in wire format.
 
     Raise `BadArgument` if one has become invalid, as `on_dead` can when its task is registered later.
     """
     defaults = DEFAULT_JOB_OPTIONS_BY_TASK.get(task, {})
-    names = [name for name, wire in WIRE_NAME_BY_OPEN_OPTION.items() if open_options & OPEN_OPTION_BITS[wire]]
+    names = [
+        name for name, wire in WIRE_NAME_BY_DECLARED_OPTION.items() if open_options & OPEN_OPTION_BITS.get(wire, 0)
+    ]
     options = {name: defaults[name] for name in names if defaults.get(name) is not None}
     if options:
         try:

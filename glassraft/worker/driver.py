@@ -22,9 +22,9 @@ from glassraft.worker.core.worker_core import Phase, WorkerCore
 from glassraft.worker.executors.base import JobRunner
 from glassraft.worker.executors.execution import Execution
 from glassraft.worker.lease_renewal_process import LeaseRenewalProcess
+from glassraft.worker.module_reports import TaskNameConflict
 from glassraft.worker.queue_client_interface import LOGGER
 from glassraft.worker.queue_requests import QueueRequests
-from glassraft.worker.task_name_check import TaskNameConflict
 
 if TYPE_CHECKING:
     from glassraft.worker.log_file import WorkerLog
@@ -72,8 +72,8 @@ class WorkerDriver:
         while self._core.phase is not Phase.STOPPED:
             self.step(events.Tick())
             on_wake_up()
-            if self._requests.name_check.begin_repeat_if_due():
-                self._calls["report"].put(self._repeat_name_check)
+            if self._requests.module_reports.begin_repeat_if_due():
+                self._calls["report"].put(self._repeat_module_report)
             with self._lock:
                 self._sleeps_until = min(self._core.wake_at, time.monotonic() + MAX_SLEEP_S)
             with suppress(Empty):
@@ -190,10 +190,10 @@ class WorkerDriver:
 
         self._calls[thread].put(send)
 
-    def _repeat_name_check(self) -> None:
+    def _repeat_module_report(self) -> None:
         if self._core.phase is Phase.WORKING:  # A later report could register the worker again after it has exited.
             try:
-                self._requests.repeat_name_check(self.describe_load())
+                self._requests.repeat_module_report(self.describe_load())
             except TaskNameConflict as error:
                 self.fail(error, immediately=False)
 

@@ -1,4 +1,4 @@
-"""The copy of an exported job keeps each None with which its submitter declined an option of the task."""
+"""The copy of an exported job keeps the options that it lacked, and is made of a finished job only on request."""
 
 import json
 from collections.abc import Iterator
@@ -6,9 +6,9 @@ from typing import Any
 
 import pytest
 
-from glassraft import JobQueue, task
+from glassraft import BadArgument, JobQueue, task
 from glassraft.cli.format.jobs import format_job_details
-from glassraft.cli.job_file import validate_jobs
+from glassraft.cli.job_file import parse_jobs, validate_jobs
 from glassraft.jobqueue.commands.job_options import check_job
 
 pytestmark = pytest.mark.usefixtures("tasks_as_before")
@@ -48,9 +48,35 @@ def test_flag_supplies_a_declined_option(queue: JobQueue) -> None:
 def test_handler_keeps_its_none_if_its_task_is_imported(queue: JobQueue) -> None:
     task(name="alert", timeout=5)(lambda job: None)
     job = queue.submit("report", on_dead={"task": "alert", "timeout": None})
-    assert copy_job(queue, job)["on_dead"] == {"task": "alert", "without": ["timeout_ms"]}
+    assert copy_job(queue, job)["on_dead"] == {"task": "alert", "without": ["timeout_ms"], "complete": True}
 
 
 def test_details_name_the_declined_options(queue: JobQueue) -> None:
     lines = format_job_details(queue.submit("report", timeout=None, on_dead=None).refresh()).splitlines()
     assert ["without", "on_dead,", "timeout"] in [line.split() for line in lines]
+
+
+@pytest.mark.parametrize(
+    ("states", "done", "expected"),
+    [
+        (["succeeded", "cancelled", "dead"], None, None),
+        (["succeeded", "cancelled", "dead"], "skip", [2]),
+        (["succeeded", "cancelled", "dead"], "repeat", [0, 1, 2]),
+        (["succeeded", "cancelled"], None, [0, 1]),
+        (["ready", "dead"], None, [0, 1]),
+    ],
+)
+def test_export_that_mixes_done_and_other_jobs_needs_a_choice(queue, states, done, expected):
+    jobs = [queue.get(queue.submit("report", number)) | {"state": state} for number, state in enumerate(states)]
+    text = "\n".join(map(json.dumps, jobs))
+    if expected is None:
+        with pytest.raises(
+            BadArgument, match=r"2 succeeded or cancelled jobs with 1 other job.*--done skip.*--done repeat"
+        ):
+            parse_jobs(text, "f", {}, is_checked=False)
+    else:
+        assert [line.job["args"][0] for line in parse_jobs(text, "f", {}, is_checked=False, done=done)] == expected
+
+
+def test_copy_gets_nothing_from_a_declaration(queue):
+    assert copy_job(queue, queue.submit("report"))["complete"]

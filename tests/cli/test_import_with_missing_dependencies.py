@@ -39,7 +39,7 @@ def submit(run: Run, tmp_path: Path) -> Run:
     def submit(jobs: list[Any], *flags: object) -> tuple[int, str]:
         path = tmp_path / "jobs.jsonl"
         path.write_text("\n".join(map(json.dumps, jobs)))
-        return run("submit", "--unchecked", "--from", path, *flags)
+        return run("submit", "--unchecked", "--done", "repeat", "--from", path, *flags)
 
     return submit
 

@@ -14,6 +14,8 @@ from typing import Any
 
 import pytest
 
+from glassraft.cli.job_file import parse_jobs
+from glassraft.errors import BadArgument
 from glassraft.raft.messages import LogPosition
 from glassraft.raft.ready import HardState
 from glassraft.storage import node_files, raft_store, repair
@@ -132,11 +134,11 @@ def test_released_files_are_shown_and_exported_without_migration(call: Call, tmp
     assert len(jobs) == sum(node["jobs"].values()) > 0
 
 
-def test_export_warns_of_the_jobs_that_would_run_again(call: Call, tmp_path: Path) -> None:
+def test_export_with_jobs_in_all_states_is_not_submitted_by_default(call: Call, tmp_path: Path) -> None:
     result, jobs = export(call, extract("a9619990.tar.xz", tmp_path) / "data", "--id", 1)
     counts = Counter(job["state"] for job in jobs)
-    assert min(counts[state] for state in ("succeeded", "cancelled", "dead")) > 0
-    assert f"would also run the {counts['succeeded'] + counts['cancelled']} succeeded or cancelled jobs" in result.err
+    with pytest.raises(BadArgument, match=f"mixes {counts['succeeded'] + counts['cancelled']} succeeded or cancelled"):
+        parse_jobs(result.out, "f", {}, is_checked=False)
 
 
 def test_export_includes_jobs_that_are_only_in_the_log(call: Call, tmp_path: Path) -> None:

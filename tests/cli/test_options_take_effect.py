@@ -137,7 +137,7 @@ def test_copy_keeps_its_dependencies_and_start(
     original = queue.submit("step", after=[queue.submit("step")], on_dependency="run", **start)
     if is_cancelled:
         queue.cancel(original)
-    (first, last), warnings = submit(run("export", "--full")[1])
+    (first, last), warnings = submit(run("export", "--full")[1], "--done", "repeat")
     assert (last["state"], last["after"], last["on_dependency"], warnings) == ("waiting", [first["id"]], "run", "")
     assert last[f"{option}_ms"] == queue.get(original)[f"{option}_ms"]
 

@@ -17,7 +17,7 @@ from glassraft.client.async_client import AsyncSchedules, AsyncWorkers
 from glassraft.client.job_claim_api import LeaseRenewals
 from glassraft.client.schedules import Schedules
 from glassraft.client.worker_admin_api import ClaimedJobs, Workers
-from glassraft.jobqueue.commands.job_options import JOB_OPTION_VALIDATORS, WITHOUT
+from glassraft.jobqueue.commands.job_options import COMPLETE, JOB_OPTION_VALIDATORS, WITHOUT
 from glassraft.jobqueue.machine.schedules import MAX_FIRING_HISTORY
 from glassraft.jobqueue.machine.schema import CREATE_TABLES_SQL
 from glassraft.jobqueue.queries.reader import _INTERNAL_JOB_COLUMNS
@@ -248,7 +248,8 @@ def test_new_job_columns_and_options_are_declared():
     assert columns - set(_INTERNAL_JOB_COLUMNS) <= get_type_hints(api_types.JobDetails).keys()
     assert (
         JOB_OPTION_VALIDATORS.keys() - {"max_wait_ms"}  # Neither of these jobs can be debounced.
-        == (get_type_hints(api_types.ScheduleJob).keys() | get_type_hints(api_types.OnDeadJob).keys()) - {WITHOUT}
+        == (get_type_hints(api_types.ScheduleJob).keys() | get_type_hints(api_types.OnDeadJob).keys())
+        - {COMPLETE, WITHOUT}
     )
 
 

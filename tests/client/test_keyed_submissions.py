@@ -221,4 +221,4 @@ def test_declared_unique_for_requires_a_key_however_the_task_is_named(queue: Job
             submit()
     assert queue.get(queue.submit(name, key="k"))["unique_for_ms"] == 3_600_000
     assert "unique_for_ms" not in queue.get(queue.submit(name, unique_for=None))
-    assert queue.get(queue.submit("other", on_dead=name))["on_dead"] == {"task": name}
+    assert queue.get(queue.submit("other", on_dead=name))["on_dead"] == {"task": name, "complete": True}

@@ -22,7 +22,7 @@ def test_nodes_accept_a_schedules_job_as_they_return_it() -> None:
     assert "without" not in check_job({**job, "timeout_ms": 5_000})
 
 
-@pytest.mark.parametrize("names", ["timeout_ms", ["priority"], [["timeout_ms"]]])
+@pytest.mark.parametrize("names", ["timeout_ms", ["key"], [["timeout_ms"]]])
 def test_nodes_reject_any_other_value_for_without(names: object) -> None:
     with pytest.raises(BadArgument, match="without must be a list with any of timeout_ms, "):
         check_job({"task": "report", "without": names})

@@ -31,7 +31,7 @@ def test_submit_sends_options_with_durations_in_milliseconds(cluster: FakeCluste
         at=None,
     )
     assert job == ids.format_job_id(ids.make_job_id(1, 0))
-    assert cluster.jobs == [
+    assert [{name: value for name, value in each.items() if value is not None} for each in cluster.jobs] == [
         {
             "task": "primes",
             "args": [1, "é\x00\ud800"],
@@ -186,7 +186,7 @@ def test_schedules_are_run_listed_and_dropped(cluster: FakeCluster, queue: JobQu
     queue.schedules.drop("s")
     assert cluster.calls[-1][1][3:] == ("s",)
     assert [each["name"] for each in queue.schedules.list()] == ["a", "b"]
-    assert queue.schedules.get("a") == {"name": "a"}
+    assert queue.schedules.get("a")["name"] == "a"
     with pytest.raises(Fault, match="no schedule"):
         queue.schedules.get("missing")
 

@@ -39,7 +39,7 @@ def test_submit_by_name_applies_task_options(queue: JobQueue) -> None:
     assert found[0]["priority"] == 5
     assert found[3]["deadline_ms"] == round(deadline * 1_000)  # It overrides the task's `start_within`.
     own = {"task": "by name", "queue": "slow", "timeout_ms": 60_000, "start_within_ms": 60_000, "tags": ["t"]}
-    assert [job["on_dead"] for job in found] == [own] * 4 + [{"task": "another"}]
+    assert [job["on_dead"] for job in found] == [own | {"complete": True}] * 4 + [{"task": "another"}]
 
 
 def test_schedule_by_name_applies_task_options(queue: JobQueue) -> None:

@@ -19,6 +19,7 @@ def test_every_method_can_be_called(make_cluster: MakeCluster) -> None:
         call_batch_and_bulk_methods(client)
         call_worker_methods(client)
         call_schedule_methods(client)
+        call_declaration_methods(client)
         call_inspection_methods(client)
         call_raft_methods(client)
         call_membership_and_backup_methods(client)
@@ -36,6 +37,15 @@ def call_schedule_methods(client: StdlibClient) -> None:
     assert [each["name"] for each in json.loads(client.call("ListSchedules", "", False)["schedules"])] == ["nightly"]
     assert json.loads(client.call("GetSchedule", "nightly", False)["schedule"])["history"][0]["event"] == "fired"
     assert client.call_in_session("DropSchedule", "nightly") == {}
+
+
+def call_declaration_methods(client: StdlibClient) -> None:
+    declared = json.dumps([["shop", "srv.shop", {"ship": {"queue": "mail"}}]])
+    client.call("TellModules", "shipper", '["mail"]', "[]", 0.0, '{"life": "1"}', declared)
+    listed = json.loads(client.call("ListDeclarations", "", False)["declarations"])
+    assert listed == [{"task": "ship", "module": "shop", "queue": "mail"}]
+    client.call("TellEnd", "shipper", "1")
+    assert client.call_in_session("DropDeclaration", "ship", "mail") == {}
 
 
 def call_job_methods(client: StdlibClient) -> None:

@@ -100,15 +100,14 @@ def test_imported_export_runs_only_the_unfinished_jobs(queue, run, record, effec
 
     recipe = read_section("backup.md", "Export jobs from a node's files")
     exported = [json.loads(line) for line in Path("export.jsonl").read_text("utf-8").splitlines()]
-    if "delete the lines of jobs that succeeded, were cancelled" in recipe:
-        exported = [job for job in exported if job["state"] not in ("succeeded", "cancelled")]
-    if "remove its ID from the `after`" in recipe:
+    if "remove that ID from its `after`" in recipe:
         for job in exported:
             job["after"] = [id for id in job.get("after", ()) if id != paid]
     Path("export.jsonl").write_text("\n".join(map(json.dumps, exported)), encoding="utf-8")
 
     with JobQueue.embedded() as new_queue:
-        assert run(new_queue, "glassraft submit --from export.jsonl") == 0
+        command = re.search("`(submit --from FILE.*?)`", recipe)[1].replace("FILE", "export.jsonl")
+        assert run(new_queue, f"glassraft {command}") == 0
         drain(new_queue)
     assert effects == ["paid", "unpaid", "last"]
 

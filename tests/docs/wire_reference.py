@@ -28,6 +28,7 @@ METHODS_BY_SECTION = {
         "Batches": "OpenBatch OpenMap SubmitToMap CloseBatch GetBatch ListBatches",
         "Queues and cluster settings": "SetQueue DropQueue GetQueue SetCluster GetCluster",
         "Periodic jobs": "SetSchedule DropSchedule RunSchedule ListSchedules GetSchedule",
+        "Declarations": "ListDeclarations DropDeclaration",
     },
     "workers": {
         "Running jobs": "Take Extend Complete CompleteMany Fail FailMany Release ReleaseMany",

@@ -60,6 +60,16 @@ def test_durations_count_from_the_wake_up(size, sleep_ms):
     assert [details["at_ms"] - now_ms, details["deadline_ms"] - now_ms] == pytest.approx([HOUR_MS, 2 * HOUR_MS], abs=2)
 
 
+def test_delay_is_rejected_between_the_wake_up_and_the_next_heartbeat():
+    leader = lead(3)
+    leader.clock._wall_ms += 8 * HOUR_MS
+    assert isinstance(leader.submit(delay_ms=HOUR_MS).result, RequestNotServed)
+    assert isinstance(leader.submit().result, CommandApplied)
+    run_for(leader, 0.5)
+    job = submit(leader, delay_ms=HOUR_MS)
+    assert get(leader, job)["at_ms"] - leader.clock.wall_ms() == pytest.approx(HOUR_MS, abs=2)
+
+
 @for_each_size
 @pytest.mark.parametrize("is_mistake", [False, True])
 def test_delay_is_rejected_until_a_very_large_jump_is_confirmed_or_undone(size, is_mistake):

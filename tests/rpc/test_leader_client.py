@@ -514,7 +514,7 @@ def test_only_a_worker_fetches_the_members_early_and_only_once(
         requests = QueueRequests(queue, ["default"], {}, WorkerSettings("w", (), 1), "threads")
         for _ in range(2):
             requests.claim(SendClaim(1, 0, 0.0, False, [], {}), {})
-        assert methods == ["Take", "Ping", "Take", "Take"]
+        assert methods == ["Take", "Ping", "TellModules", "Take", "Take"]
         assert len(queue.nodes) == (1 if does_ping_fail else 3)
 
 

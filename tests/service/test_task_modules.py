@@ -4,14 +4,14 @@ import pytest
 
 from glassraft.errors import BadArgument
 from glassraft.service.task_modules import TaskModule, check_task_modules
-from glassraft.service.worker_registry import NAME_CONFLICT_EXPIRY_S, WorkerRegistry
+from glassraft.service.worker_registry import MODULES_EXPIRY_S, WorkerRegistry
 
 
 def report(
     registry: WorkerRegistry, worker: str, module: str, now: float, *, age_s: float = 0.0, queue: str = "default"
 ) -> dict[str, str] | None:
     registry.record_contact(1, worker, now, {"life": module}, [queue])
-    return registry.set_modules(worker, check_task_modules([[module, f"srv.{module}", ["cleanup"]]]), age_s, now)
+    return registry.set_modules(worker, check_task_modules([[module, f"srv.{module}", ["cleanup"]]]), {}, age_s, now)
 
 
 @pytest.fixture
@@ -34,8 +34,8 @@ def test_other_queue_does_not_conflict(registry: WorkerRegistry) -> None:
 
 def test_worker_counts_until_its_last_call_has_expired(registry: WorkerRegistry) -> None:
     registry.record_contact(1, "w1", 200, {}, None)
-    assert report(registry, "w2", "reports", 200 + NAME_CONFLICT_EXPIRY_S) is not None
-    assert report(registry, "w2", "reports", 201 + NAME_CONFLICT_EXPIRY_S) is None
+    assert report(registry, "w2", "reports", 200 + MODULES_EXPIRY_S) is not None
+    assert report(registry, "w2", "reports", 201 + MODULES_EXPIRY_S) is None
 
 
 def test_worker_that_has_exited_or_restarted_does_not_conflict(registry: WorkerRegistry) -> None:

@@ -9,6 +9,7 @@ from typing import Any
 from glassraft.jobqueue.canonical_json import canonical
 from glassraft.jobqueue.commands import commands, schedule_options
 from glassraft.jobqueue.commands.cluster_settings import check_cluster_settings_command
+from glassraft.jobqueue.commands.declarations import Declaration, check_options_before_claim, encode_declare_commands
 from glassraft.jobqueue.machine import schema
 from glassraft.jobqueue.machine.state_machine import EntryApplyResult, StateMachine
 from glassraft.jobqueue.queries.reader import QueueReader
@@ -137,6 +138,14 @@ class QueueDriver:
         outcome = self.command("SetQueue", commands.check_queue_settings_command(queue, settings))
         assert outcome.response is not None
         return outcome.response
+
+    def declare(self, task: str, *options: dict[str, Any]) -> None:
+        """Replace a task's declarations with one from a module of its own for each set of options."""
+        declared = tuple(
+            Declaration(f"m{n}", f"m{n}", check_options_before_claim(each)) for n, each in enumerate(options)
+        )
+        [arguments] = encode_declare_commands({task: declared})
+        self.execute("Declare", arguments)
 
     def set_cluster(self, **settings: Any) -> dict[str, Any]:
         response = self.execute("SetCluster", check_cluster_settings_command(settings))

@@ -11,7 +11,7 @@ import pytest
 from glassraft.events import EventRecord, records
 from glassraft.gui.playback.playground_state import PlaygroundDisplayState
 from glassraft.narration.node_log_statements import CustomCommandApplied
-from glassraft.narration.node_records import StartFailed
+from glassraft.narration.node_records import DeclarationChanged, StartFailed
 from glassraft.narration.replication_records import NoQuorumReturned
 from glassraft.narration.statement import Statement
 from glassraft.narration.worker_log_statements import (
@@ -34,6 +34,7 @@ QUICK_SCENARIOS = (*SCRIPTS, *SCRIPTS_WITHOUT_FRAME_CHECKS, "by hand", "awaited 
 
 NOT_COMPARED = {
     CustomCommandApplied: "the simulator proposes only built-in commands",
+    DeclarationChanged: "only the RPC service proposes declarations, and these runs do not use that service",
     StartFailed: "only the entry point of a real process writes it",
     NoQuorumReturned: "only the RPC service logs this response, and the simulator does not run that service",
     **dict.fromkeys(

@@ -30,6 +30,7 @@ _ALWAYS_ROUTINE: Final = frozenset(
         records.Batch,
         records.Bulk,
         records.Schedule,
+        records.Declaration,
         records.CustomCommand,
         records.Compact,
         records.Lost,

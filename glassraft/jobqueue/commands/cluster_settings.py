@@ -97,7 +97,7 @@ SETTING_DESCRIPTIONS: Final[Mapping[str, str]] = {
     "kept_succeeded": "maximum number of succeeded jobs retained per queue",
     "kept_dead": "maximum number of dead jobs retained per queue; unless set, older ones only lose their history",
     "kept_cancelled": "the same for cancelled jobs; unless set, those that a dependency cancelled are kept",
-    "paused": "if 1, no jobs start and schedules skip their runs",
+    "paused": "if 1, no jobs start, and schedules miss their runs as in an outage",
 }
 
 _VALIDATORS: Final[Mapping[str, Validator]] = {

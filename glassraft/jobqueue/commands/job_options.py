@@ -21,6 +21,7 @@ from glassraft.jobqueue.validators import (
     SECOND_MS,
     SizeLimits,
     Validator,
+    bool_validator,
     check_name,
     check_payload_size,
     choice_validator,
@@ -231,8 +232,26 @@ OPEN_OPTION_BITS: Final[Mapping[str, int]] = {
 }
 """The options that matter only after a claim, so that a worker can supply them (machine/jobs/declared_options.py)."""
 
+OPTIONS_BEFORE_CLAIM: Final = (
+    *("queue", "partition", "priority", "start_within_ms"),
+    *("on_conflict", "max_wait_ms", "on_dependency", "tags"),
+)
+"""The options of a task that act before a claim, so that the cluster stores them (machine/jobs/declarations.py)."""
+_OPTIONS_BEFORE_CLAIM_SET: Final = frozenset(OPTIONS_BEFORE_CLAIM)
+
+DECLARED_OPTIONS: Final = (*OPEN_OPTION_BITS, *OPTIONS_BEFORE_CLAIM)
+"""The options that a job gets from its task unless its submitter gives a value or None."""
+
 WITHOUT: Final = "without"
 """The key under which a validated job lists those options that its submitter set to None. Older nodes ignore it."""
+
+COMPLETE: Final = "complete"
+"""The key that marks a validated job whose submitter gave a value or None for all of `OPTIONS_BEFORE_CLAIM`.
+
+`WITHOUT` then omits those options.
+"""
+
+OPTIONS_EXCLUDED_BY_DEBOUNCE: Final = ("after", "batch", "unique_for_ms")
 
 check_lease_duration = JOB_OPTION_VALIDATORS["lease_ms"]
 check_max_attempts = JOB_OPTION_VALIDATORS["max_attempts"]
@@ -254,16 +273,18 @@ def _check_options(item: Any) -> dict[str, Any]:
     """Validate all options of a job, except for the size of its arguments."""
     if not isinstance(item, Mapping):
         raise BadArgument(f"a job must be an object, not {short_repr(item)}")
-    if WITHOUT in item:  # The job was read from a schedule or from another job's `on_dead`.
-        item = _replace_without_by_nulls(item)
+    if WITHOUT in item or COMPLETE in item:  # The job was read from a schedule or from another job's `on_dead`.
+        item = replace_marks_by_nulls(item)
     reject_unknown_options(item, JOB_OPTION_VALIDATORS, "unknown job option")
-    job = {}
+    is_complete = item.keys() >= _OPTIONS_BEFORE_CLAIM_SET
+    job: dict[str, Any] = {COMPLETE: True} if is_complete else {}
     for key, value in item.items():
-        if value is not None:
-            checked = JOB_OPTION_VALIDATORS[key](value)
-            if checked is not None:
-                job[key] = checked
-        elif key in OPEN_OPTION_BITS and (key != "unique_for_ms" or item.get("key")):
+        checked = None if value is None else JOB_OPTION_VALIDATORS[key](value)
+        if checked is not None:
+            job[key] = checked
+        elif is_complete and key in _OPTIONS_BEFORE_CLAIM_SET:
+            continue
+        elif key in DECLARED_OPTIONS and (key != "unique_for_ms" or item.get("key")):
             job[WITHOUT] = sorted([*job.get(WITHOUT, ()), key])
     if "task" not in job:
         raise BadArgument("a job needs a task")
@@ -280,11 +301,19 @@ def _check_options(item: Any) -> dict[str, Any]:
     return job
 
 
-def _replace_without_by_nulls(item: Mapping[str, Any]) -> Mapping[str, Any]:
-    names = [] if item[WITHOUT] is None else item[WITHOUT]
-    if not isinstance(names, list) or not all(isinstance(name, str) and name in OPEN_OPTION_BITS for name in names):
-        raise BadArgument(f"without must be a list with any of {', '.join(OPEN_OPTION_BITS)}, not {short_repr(names)}")
-    return dict.fromkeys(names) | {name: value for name, value in item.items() if name != WITHOUT}
+def replace_marks_by_nulls(item: Mapping[str, Any]) -> dict[str, Any]:
+    """Return a job with None for each option that its `WITHOUT` or `COMPLETE` cancels, in place of those keys."""
+    names = [] if item.get(WITHOUT) is None else item[WITHOUT]
+    if not isinstance(names, list) or not all(name in DECLARED_OPTIONS for name in names):
+        raise BadArgument(f"without must be a list with any of {', '.join(DECLARED_OPTIONS)}, not {short_repr(names)}")
+    if item.get(COMPLETE) is not None and bool_validator(COMPLETE)(item[COMPLETE]):
+        names = [*names, *OPTIONS_BEFORE_CLAIM]
+    return dict.fromkeys(names) | {name: value for name, value in item.items() if name not in (WITHOUT, COMPLETE)}
+
+
+def is_queue_open(job: Mapping[str, Any]) -> bool:
+    """Return whether a validated job leaves the choice of its queue to its task."""
+    return COMPLETE not in job and "queue" not in job and "queue" not in job.get(WITHOUT, ())
 
 
 def check_declared_options(options: Any) -> dict[str, Any]:
@@ -311,7 +340,7 @@ def _check_debounce_options(job: Mapping[str, Any]) -> None:
 
     They belong to one submission, and would be lost when a later submission replaces it.
     """
-    for option in ("after", "batch", "unique_for_ms"):
+    for option in OPTIONS_EXCLUDED_BY_DEBOUNCE:
         if job.get(option):
             raise BadArgument(
                 f"a debounced job cannot have the option {option}, because it stands for several submissions: "

@@ -145,6 +145,9 @@ class Failure(Outcome):
 _FLAG_CHECKS: Final = tuple(map(bool_validator, ("task_is_unknown", "cancels_itself", "never_started", "lost")))
 
 
+MAX_PENDING_CALLS: Final = 100
+
+
 class ReleaseKind(Enum):
     """Why a worker releases a job. Each value is the flags with which the item ends, without trailing false ones."""
 
@@ -188,12 +191,20 @@ class Release(Outcome):
     delay_ms: int = 0
     reason: str = ""
     kind: ReleaseKind = ReleaseKind.ORDINARY
+    pending_calls: Sequence[int] = ()
+    """Fingerprints of the follow-up jobs that the job must request again (tasks/pending_calls.py)."""
 
     @classmethod
     def from_wire(cls, item: Sequence[Any]) -> Self:
         fields: Sequence[Any] = item if len(item) > 3 else (*item, "")
         job, token, delay_ms, reason, *flags = fields
-        return cls(job, token, delay_ms, reason, ReleaseKind.from_wire(flags))
+        return cls(job, token, delay_ms, reason, ReleaseKind.from_wire(flags), *flags[len(_FLAG_CHECKS) :])
 
     def to_wire(self) -> list[Any]:
-        return [self.job, self.token, self.delay_ms, self.reason, *self.kind.value]
+        return [self.job, self.token, self.delay_ms, self.reason, *self.list_optional_fields()]
+
+    def list_optional_fields(self) -> Sequence[Any]:
+        flags = self.kind.value
+        return (
+            (*flags, *[False] * (len(_FLAG_CHECKS) - len(flags)), self.pending_calls) if self.pending_calls else flags
+        )

@@ -4,5 +4,5 @@ The model uses plain dictionaries instead of SQLite, and sorts and scans everyth
 reads the state machine's constants, because a run may override them.
 
 Start with model.py, which applies an entry. Its base classes are in timers.py, attempts.py and submit.py. They use
-job.py and limits.py.
+job.py, declarations.py and limits.py.
 """

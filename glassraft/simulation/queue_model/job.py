@@ -7,7 +7,7 @@ from typing import Any
 
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.machine.jobs import history
-from glassraft.jobqueue.states import FINISHED_STATES, RUNNING, STATE_OF_NONEXISTENT_JOB
+from glassraft.jobqueue.states import CANCELLED, DEAD, FINISHED_STATES, RUNNING, STATE_OF_NONEXISTENT_JOB
 
 
 @dataclass(slots=True, eq=False)
@@ -55,6 +55,10 @@ class Job:
     """Whether the job keeps waiting until the bulk operation that has retried it has retried all other jobs."""
     is_superseded: bool = False
     """Whether a debounced job has taken over the job's key, so that the job gets no further attempts."""
+    may_move: bool = False
+    """Whether the job is in the default queue only because its task had no declaration."""
+    may_have_returned: bool = False
+    """Whether the current command has ended the job's attempt or retried it."""
     deadline_handled: bool = False
     submitted_ms: int = 0
     finished_ms: int = 0
@@ -152,6 +156,7 @@ class Job:
 
     def set_state(self, state: str, event: str = "") -> None:
         """Change the job's state and append the transition to its bounded history."""
+        self.may_have_returned |= self.state in (RUNNING, DEAD, CANCELLED)
         self.state = state
         self.is_spared = False
         self.history = [*self.history, (event, self.token, state)][-history.MAX_JOB_HISTORY :]

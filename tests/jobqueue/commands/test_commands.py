@@ -37,7 +37,7 @@ def test_noop_entry_has_timestamp() -> None:
 
 
 def test_encoded_job_omits_default_options() -> None:
-    job = {"task": "t", "args": [2, {"b": 1, "a": None}], "kwargs": {}, "queue": None}
+    job = {"task": "t", "args": [2, {"b": 1, "a": None}], "kwargs": {}, "key": None}
     arguments = commands.check_submit_jobs_command([job])
     assert json.loads(arguments) == {"jobs": [{"args": '[2,{"b":1,"a":null}]', "task": "t"}]}
 

@@ -15,9 +15,10 @@ from glassraft.jobqueue import ids
 from glassraft.jobqueue.canonical_json import canonical
 from glassraft.jobqueue.commands import cluster_settings, commands, schedule_options
 from glassraft.jobqueue.commands.cluster_settings import ClusterSettings
+from glassraft.jobqueue.commands.declarations import check_drop_declaration_command
 from glassraft.jobqueue.commands.job_filters import JOB_STATES_BY_BULK_OPERATION
 from glassraft.jobqueue.machine import schedules, timers
-from glassraft.jobqueue.machine.jobs import attempts, bulk_operations, counts, history, releases
+from glassraft.jobqueue.machine.jobs import attempts, bulk_operations, counts, history, queue_moves, releases
 from glassraft.jobqueue.machine.retention import pruning, sparing
 from glassraft.jobqueue.machine.workflows import dependencies, job_batches
 from glassraft.jobqueue.states import RUNNING
@@ -63,7 +64,8 @@ changes = st.lists(
 plain_jobs = st.fixed_dictionaries(
     {"task": st.just("t")},
     optional={
-        "queue": st.sampled_from(QUEUES),
+        "queue": st.sampled_from([*QUEUES, None]),
+        "complete": st.sampled_from([False, False, True]),
         "priority": st.integers(-2, 2),
         "partition": st.sampled_from(["", "ada", "bob", "eve"]),
         "delay_ms": st.sampled_from([0, 1, 1_000, 40_000]),
@@ -112,6 +114,18 @@ declarations = st.fixed_dictionaries(
         "unique_for_ms": st.just(3_000),
     },
 )
+options_before_claim = st.fixed_dictionaries(
+    {},
+    optional={
+        "priority": st.just(1),
+        "partition": st.just("ada"),
+        "start_within_ms": st.just(5_000),
+        "on_conflict": st.sampled_from(["replace", "refuse", "debounce"]),
+        "max_wait_ms": st.just(1_500),
+        "on_dependency": st.just("run"),
+        "tags": st.just(["red"]),
+    },
+)
 partition_rates = st.sampled_from([None, [1, 1_000], [3, 900]])
 leases = st.sampled_from([1_000, 5_000, 30_000])
 times = st.sampled_from([-2_000, 0, 1, 500, 1_000, 5_000, 30_000, 1_800_000])
@@ -146,6 +160,8 @@ REDUCED_LIMITS: list[tuple[Any, str, Any]] = [
     (counts, "LARGE_QUEUE_MIN_JOBS", 1),
     (sparing, "MAX_WHOLE_DEAD_JOBS", 1),
     (sparing, "TRIM_BATCH_SIZE", 1),
+    (queue_moves, "MAX_JOBS_SCANNED_PER_STEP", 3),
+    (queue_moves, "TIMERS_PER_SCAN_STEP", 2),
     (schedules, "MAX_FIRING_HISTORY", 3),
     (job_batches, "BATCH_RETENTION_MS", 3_000),
     (bulk_operations, "BULK_OPERATION_RETENTION_MS", 2_000),
@@ -377,6 +393,18 @@ class QueueAgainstModel(RuleBasedStateMachine):
         for queue in sorted(queues):
             self.set_queue(queue, {"fair": True})
 
+    @rule(
+        task=st.sampled_from(["t", "t", "alert"]),
+        queues=st.sampled_from([["default"], ["a"], ["a"], ["b"], ["a", "b"], ["a", "default"]]),
+        options=options_before_claim,
+    )
+    def declare(self, task: str, queues: list[str], options: dict[str, Any]) -> None:
+        self.queue.declare(task, *(options | {"queue": each} for each in queues))
+
+    @rule(task=st.sampled_from(["t", "t", "alert"]), queue=st.sampled_from(["", *QUEUES]))
+    def drop_declaration(self, task: str, queue: str) -> None:
+        self.queue.command("DropDeclaration", check_drop_declaration_command(task, queue))
+
     @rule(queue=st.sampled_from(QUEUES))
     def drop_queue(self, queue: str) -> None:
         self.queue.command("DropQueue", commands.check_drop_queue_command(queue))
@@ -464,6 +492,13 @@ class QueueAgainstModel(RuleBasedStateMachine):
         assert counted == {state: states.count(state) for state in counted}
         tagged = {(tag, number) for number, job in self.model.jobs.items() for tag in job.tags}
         assert set(self.rows("SELECT tag, id FROM tags")) == tagged
+
+    @invariant()
+    def declared_options_agree(self) -> None:
+        actual = self.rows("SELECT id, queue, priority, coalesce(partition, ''), deadline_ms FROM jobs")
+        assert {number: tuple(row) for number, *row in actual} == {
+            number: (job.queue, job.priority, job.partition, job.deadline_ms) for number, job in self.model.jobs.items()
+        }
 
     @invariant()
     def marks_agree(self) -> None:

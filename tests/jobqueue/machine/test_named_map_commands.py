@@ -11,7 +11,11 @@ from glassraft.jobqueue.canonical_json import canonical
 from glassraft.jobqueue.commands import commands, schedule_options
 from glassraft.jobqueue.machine import schema
 from glassraft.jobqueue.machine.cluster_settings import encode_version_upgrade
-from glassraft.jobqueue.machine.state_machine_versions import STATE_MACHINE_V11, STATE_MACHINE_V12
+from glassraft.jobqueue.machine.state_machine_versions import (
+    LATEST_STATE_MACHINE_VERSION,
+    STATE_MACHINE_V11,
+    STATE_MACHINE_V12,
+)
 from glassraft.jobqueue.machine.workflows.job_batches import BATCH_RETENTION_MS
 from tests.support import queue_driver
 from tests.support.queue_driver import START_MS, QueueDriver, all_rows
@@ -51,7 +55,7 @@ def fire_and_claim(queue, due_ms):
 
 
 def test_upgrade_gives_the_tables_of_a_new_queue(queue):
-    upgrade(queue)
+    queue.execute("SetMachineVersion", canonical({"version": LATEST_STATE_MACHINE_VERSION}))
     new = QueueDriver()
     tables = "SELECT name, sql FROM sqlite_master ORDER BY name"
     assert queue.connection.execute(tables).fetchall() == new.connection.execute(tables).fetchall()

@@ -9,7 +9,7 @@ from glassraft.jobqueue import ids, payload_checksums
 from glassraft.jobqueue.commands import commands
 from glassraft.jobqueue.machine import schema, sessions, store, timers
 from glassraft.jobqueue.machine.dispatch import queue_partition_cache, queue_partition_selection, queue_partitions
-from glassraft.jobqueue.machine.jobs import attempts, unique_keys
+from glassraft.jobqueue.machine.jobs import attempts, queue_moves, unique_keys
 from glassraft.jobqueue.machine.retention import pruning, sparing
 from glassraft.jobqueue.machine.workflows import dependencies, outcome_propagation
 from glassraft.jobqueue.queries import losses, queues, reader
@@ -191,6 +191,7 @@ MODULES = (
         queue_partition_cache,
         queue_partitions,
         pruning,
+        queue_moves,
         sparing,
     ),
     *(losses, queues, reader, attempts, queue_partition_selection, sessions),
@@ -201,7 +202,7 @@ QUERIES = {
     for name, value in vars(module).items()
     if isinstance(value, str) and value.startswith("SELECT")
 }
-INTENDED_FULL_SCANS = {"_SPARED_JOBS_SQL", "JOB_COUNTS_SQL", "QUEUE_SETTINGS_SQL"}
+INTENDED_FULL_SCANS = {"_DECLARATIONS_SQL", "_SPARED_JOBS_SQL", "JOB_COUNTS_SQL", "QUEUE_SETTINGS_SQL"}
 """Queries that deliberately read a whole table. The counts and settings tables have only a few rows per queue."""
 
 SUBQUERY = "CORRELATED SCALAR SUBQUERY"

@@ -1,7 +1,7 @@
 """A job's limit on attempts, which is its submitter's `max_attempts`, or else its task's, or else the default.
 
-The cluster does not know what tasks declare. A worker sends the number with a claim or a lease renewal, before it first
-calls the task, and the job then keeps it. The column `jobs.max_attempts` shows where the number came from:
+The cluster does not store the task's number. A worker sends it with a claim or a lease renewal, before it first calls
+the task, and the job then keeps it. The column `jobs.max_attempts` shows where the number came from:
 
     n > 0   The submitter gave n, or the job was submitted before state machine version 12.
     0       No number has been given, so the default applies.

@@ -1,7 +1,8 @@
 """The options that a job gets from its task's declaration, if the submitter has not imported the task.
 
-The cluster does not know what tasks declare. A worker sends the options with a claim or a lease renewal, before it
-first calls the task, and the job then keeps them. attempt_limits.py does the same for `max_attempts`.
+The cluster stores only the options that act before a claim (declarations.py). A worker sends the others with a claim or
+a lease renewal, before it first calls the task, and the job then keeps them. They thus belong to the code that runs.
+attempt_limits.py does the same for `max_attempts`.
 
 The column `jobs.open_options` has a bit for each option that the job can still get. It is NULL if the job was submitted
 before state machine version 12.

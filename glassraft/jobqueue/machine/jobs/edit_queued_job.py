@@ -25,7 +25,7 @@ class JobChanges:
     queue: str | None = None
 
 
-def apply_changes(store: Store, job: Job, changes: JobChanges) -> str:
+def apply_changes(store: Store, job: Job, changes: JobChanges, event: str = "updated") -> str:
     """Apply changes to a job and return its new state. Its unique key, if any, must be free in the new queue."""
     at_ms = job.at_ms if changes.at_ms is None else max(changes.at_ms, store.now_ms)
     if changes.delay_ms is not None:
@@ -34,20 +34,22 @@ def apply_changes(store: Store, job: Job, changes: JobChanges) -> str:
     if job.state != WAITING:
         after = SCHEDULED if at_ms > store.now_ms else READY
     if changes.queue is not None and changes.queue != job.queue:
-        store.counts.record_transition(job.queue, "updated", job.state, STATE_OF_NONEXISTENT_JOB)
-        store.counts.record_transition(changes.queue, "updated", STATE_OF_NONEXISTENT_JOB, job.state)
+        store.counts.record_transition(job.queue, event, job.state, STATE_OF_NONEXISTENT_JOB)
+        store.counts.record_transition(changes.queue, event, STATE_OF_NONEXISTENT_JOB, job.state)
         store.partitions.record_job_transition(job.queue, job.partition, job.state, STATE_OF_NONEXISTENT_JOB)
         store.partitions.record_job_transition(changes.queue, job.partition, STATE_OF_NONEXISTENT_JOB, job.state)
         unique_keys.move_key_to_queue(store, job, changes.queue)
         job = job._replace(queue=changes.queue)
-    [n] = store.record_job_state_transition([job], "updated", after)
+    [n] = store.record_job_state_transition([job], event, after)
     if job.state == WAITING and (changes.at_ms, changes.delay_ms) != (None, None):
         store.write_rows("job delayed", [(changes.delay_ms, job.id)])
-    args, kwargs = read_arguments(store.read, job.id)  # verified, so that the new checksum cannot cover up damage
-    args, kwargs = changes.args or args, changes.kwargs or kwargs
-    store.write_rows("job changed", [(after, job.queue, changes.priority, at_ms, len(args) + len(kwargs), n, job.id)])
-    if changes.args is not None or changes.kwargs is not None:
-        checksum = arguments_checksum(job.id, job.task, args, kwargs)
+    if changes.args is None and changes.kwargs is None:
+        store.write_rows("job changed", [(after, job.queue, changes.priority, at_ms, job.size, n, job.id)])
+    else:
+        args, kwargs = read_arguments(store.read, job.id)  # verified, so that the new checksum cannot cover up damage
+        args, kwargs = changes.args or args, changes.kwargs or kwargs
+        size, checksum = len(args) + len(kwargs), arguments_checksum(job.id, job.task, args, kwargs)
+        store.write_rows("job changed", [(after, job.queue, changes.priority, at_ms, size, n, job.id)])
         store.write_rows("arguments changed", [(checksum, changes.args, changes.kwargs, job.id)])
     if job.state == SCHEDULED:
         store.write_rows("due done", [(job.at_ms, TIMER_KIND_JOB_START, job.id)])

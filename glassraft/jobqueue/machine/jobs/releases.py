@@ -8,6 +8,7 @@ from collections.abc import Sequence
 from typing import Any, Final
 
 from glassraft.jobqueue import ids
+from glassraft.jobqueue.canonical_json import canonical
 from glassraft.jobqueue.commands.records import Release, ReleaseKind
 from glassraft.jobqueue.machine.dispatch import queue_partition_selection, queues
 from glassraft.jobqueue.machine.jobs.attempts import (
@@ -19,7 +20,7 @@ from glassraft.jobqueue.machine.jobs.attempts import (
     respond_to_stale_token,
     would_miss_deadline,
 )
-from glassraft.jobqueue.machine.state_machine_versions import STATE_MACHINE_V4, STATE_MACHINE_V5
+from glassraft.jobqueue.machine.state_machine_versions import STATE_MACHINE_V4, STATE_MACHINE_V5, STATE_MACHINE_V13
 from glassraft.jobqueue.machine.store import Job, Store
 from glassraft.jobqueue.states import CANCELLED, DEAD, READY, SCHEDULED
 
@@ -69,6 +70,8 @@ def _release_item(store: Store, job: Job | None, item: Release) -> dict[str, Any
         return respond_to_stale_token(store, "released", item, job)
     if item.kind is ReleaseKind.LOST:
         mark_as_suspect(store, job)
+    if item.pending_calls and store.is_version_at_least(STATE_MACHINE_V13):
+        store.write_rows("job pending calls", [(canonical(item.pending_calls), job.id)])
     state = _release_job(store, job, item.delay_ms, item.reason, item.kind)
     if item.kind is ReleaseKind.NEVER_STARTED and store.is_version_at_least(STATE_MACHINE_V5):
         store.write_rows("job attempt number", [(job.attempt - 1, job.id)])

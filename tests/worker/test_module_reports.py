@@ -1,4 +1,4 @@
-"""Tests that a worker does not serve a queue together with one that has another task of the same name."""
+"""Tests of a worker's reports, which declare its tasks and find another worker's task of the same name."""
 
 import json
 import sys
@@ -11,10 +11,10 @@ from unittest.mock import Mock
 
 import pytest
 
-from glassraft import BadArgument, JobQueue, NoQuorum, Worker, task
+from glassraft import BadArgument, Fault, JobQueue, NoQuorum, Worker, task
 from glassraft.tasks.registry import Task
-from glassraft.worker import task_name_check
-from glassraft.worker.task_name_check import TaskNameCheck, TaskNameConflict, list_task_modules
+from glassraft.worker import module_reports
+from glassraft.worker.module_reports import ModuleReports, TaskNameConflict, list_task_modules
 from tests.conftest import MakeCluster
 from tests.support.library_tasks import plus
 from tests.support.live_cluster import eventually
@@ -64,14 +64,14 @@ def test_task_with_an_explicit_name_is_exempt() -> None:
 def leader(monkeypatch: pytest.MonkeyPatch) -> Mock:
     """The `call` method of the client with which a check reaches the leader."""
     client = Mock()
-    monkeypatch.setattr(task_name_check, "find_leader_client", lambda _: client)
-    monkeypatch.setattr(task_name_check, "REPORT_INTERVAL_S", 0.0)
+    monkeypatch.setattr(module_reports, "find_transport", lambda _: client)
+    monkeypatch.setattr(module_reports, "REPORT_INTERVAL_S", 0.0)
     return client.call
 
 
 def test_check_is_made_up_for_after_an_outage(leader: Mock) -> None:
     leader.side_effect = [NoQuorum("no leader"), {"conflict": CONFLICT}]
-    check = TaskNameCheck(None, "w1", ["default"], [plus])
+    check = ModuleReports(None, "w1", ["default"], {plus.name: plus})
     for error in (NoQuorum, TaskNameConflict):
         with pytest.raises(error):
             check.check_once({})
@@ -79,7 +79,7 @@ def test_check_is_made_up_for_after_an_outage(leader: Mock) -> None:
 
 def test_report_is_repeated_after_an_outage_and_finds_a_later_conflict(leader: Mock) -> None:
     leader.side_effect = [{"worker": "w1"}, NoQuorum("no leader"), {"conflict": CONFLICT}]
-    check = TaskNameCheck(None, "w1", ["default"], [plus])
+    check = ModuleReports(None, "w1", ["default"], {plus.name: plus})
     check.check_once({})
     check.check_once({})
     assert check.begin_repeat_if_due()
@@ -90,9 +90,27 @@ def test_report_is_repeated_after_an_outage_and_finds_a_later_conflict(leader: M
         check.repeat({})
 
 
+@pytest.mark.parametrize(
+    ("responses", "warning"),
+    [
+        ([Fault.named("bad_argument", "too many parameters"), {"worker": "w1"}], ""),
+        ([Fault.named("too_large", "too large"), {"worker": "w1"}], "give it fewer tasks"),
+        ([{"worker": "w1", "omitted": 2}], "no room for the declarations of 2 tasks"),
+    ],
+)
+def test_old_node_or_limit_does_not_stop_a_worker(
+    leader: Mock, caplog: pytest.LogCaptureFixture, responses: list[Any], warning: str
+) -> None:
+    leader.side_effect = responses * 2
+    reports = ModuleReports(None, "w1", ["default"], {plus.name: plus})
+    reports.check_once({})
+    reports.repeat({})
+    assert [warning in message for message in caplog.messages] == [True] * bool(warning)
+
+
 @pytest.fixture
 def queue(make_cluster: MakeCluster, monkeypatch: pytest.MonkeyPatch) -> Iterator[JobQueue]:
-    monkeypatch.setattr(task_name_check, "REPORT_INTERVAL_S", 0.1)
+    monkeypatch.setattr(module_reports, "REPORT_INTERVAL_S", 0.1)
     with JobQueue(make_cluster(1).config.path) as queue:
         yield queue
 
@@ -135,7 +153,7 @@ def test_running_worker_stops_if_an_older_one_turns_up(queue: JobQueue) -> None:
 def test_new_leader_learns_the_modules_of_a_running_worker(
     make_cluster: MakeCluster, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(task_name_check, "REPORT_INTERVAL_S", 0.1)
+    monkeypatch.setattr(module_reports, "REPORT_INTERVAL_S", 0.1)
     cluster = make_cluster(3)
     with JobQueue(cluster.config.path) as queue, running_workers(worker := make_worker(queue)):
         assert queue.submit(plus, 1, 2).result(TIMEOUT_S) == 3

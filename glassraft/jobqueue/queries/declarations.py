@@ -1,0 +1,42 @@
+"""Queries on the tasks' declarations. `QueueReader` runs each in a read transaction."""
+
+import sqlite3
+from typing import Any, Final
+
+from glassraft.jobqueue.commands.declarations import parse_declarations
+from glassraft.jobqueue.commands.job_options import DEFAULT_QUEUE, is_queue_open
+from glassraft.jobqueue.machine.state_machine_versions import STATE_MACHINE_V13
+
+PAGE_BYTES: Final = 512 * 1024
+
+MACHINE_VERSION_SQL: Final = "SELECT machine_version FROM applied WHERE one = 1"
+LIST_DECLARATIONS_SQL: Final = "SELECT task, declared FROM declarations WHERE task > ? ORDER BY task"
+DECLARATIONS_OF_TASK_SQL: Final = "SELECT declared FROM declarations WHERE task = ?"
+
+
+def list_declarations(connection: sqlite3.Connection, after: str) -> dict[str, Any]:
+    """Return the declarations of the tasks whose names follow `after`, as {"declarations", "next": name or ""}."""
+    page: list[dict[str, Any]] = []
+    size = 0
+    for task, text in connection.execute(LIST_DECLARATIONS_SQL, (after,)) if _has_table(connection) else ():
+        page += [
+            {"task": task, "module": each.module, **each.options, "queue": each.queue}
+            for each in parse_declarations(text)
+        ]
+        size += len(task) + len(text)
+        if size >= PAGE_BYTES:
+            return {"declarations": page, "next": task}
+    return {"declarations": page, "next": ""}
+
+
+def find_queue(connection: sqlite3.Connection, job: dict[str, Any]) -> str:
+    """Return the queue that a job would get if it were submitted now."""
+    if is_queue_open(job) and _has_table(connection):
+        for (text,) in connection.execute(DECLARATIONS_OF_TASK_SQL, (job["task"],)):
+            if len(declared := parse_declarations(text)) == 1:
+                return declared[0].queue
+    return str(job.get("queue", DEFAULT_QUEUE))
+
+
+def _has_table(connection: sqlite3.Connection) -> bool:
+    return bool(connection.execute(MACHINE_VERSION_SQL).fetchone()[0] >= STATE_MACHINE_V13)

@@ -1,0 +1,49 @@
+"""The tasks' declarations in the queue's reference model, and the options that they give to jobs by name."""
+
+from collections.abc import Mapping
+from typing import Any
+
+from glassraft.jobqueue.states import QUEUED_STATES
+from glassraft.simulation.queue_model.job import Job
+
+type Options = Mapping[str, Any]
+
+
+class DeclarationTable:
+    def __init__(self) -> None:
+        self.by_task: dict[str, dict[str, Options]] = {}
+        """The declared options of each task, by their queue."""
+
+    def has_other_queue(self, task: str) -> bool:
+        return task in self.by_task and "default" not in self.by_task[task]
+
+    def must_move(self, job: Job) -> bool:
+        """Return True if a job waits in the default queue only because it came before its task's declaration."""
+        return job.may_move and job.state in QUEUED_STATES and self.has_other_queue(job.task)
+
+    def fill_in(self, item: Options, *, may_debounce: bool) -> Options | None:
+        """Return a submitted job with its task's options, or None if its name is ambiguous."""
+        by_queue = self.by_task.get(item["task"])
+        if by_queue is None:
+            return item
+        queue = item.get("queue", "default")
+        if "complete" in item:
+            return None if len(by_queue) > 1 and queue == "default" and queue not in by_queue else item
+        if len(by_queue) == 1:
+            [queue] = by_queue
+        elif leaves_queue_open(item) or queue not in by_queue:
+            return None
+        settled = {*item, *item.get("without", ())}
+        declared = {name: value for name, value in by_queue[queue].items() if name not in settled}
+        can_debounce = may_debounce and not (item.get("after") or item.get("batch") or item.get("unique_for_ms"))
+        if "key" not in item or (declared.get("on_conflict") == "debounce" and not can_debounce):
+            declared.pop("on_conflict", None)
+        if {**declared, **item}.get("on_conflict") != "debounce" or not can_debounce:
+            declared.pop("max_wait_ms", None)
+        if "deadline_ms" in item:
+            declared.pop("start_within_ms", None)
+        return {**declared, **item, "complete": True}
+
+
+def leaves_queue_open(item: Options) -> bool:
+    return not {"complete", "queue"} & {*item, *item.get("without", ())}
