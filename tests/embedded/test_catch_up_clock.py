@@ -45,3 +45,8 @@ def test_temporary_queue_follows_a_patched_clock(monkeypatch):
             assert queue.submit("t", at=now_s + 86_400).state == "scheduled"
         monkeypatch.setattr(Clock, "now_ms", lambda _: int((now_s + 2 * 86_400) * 1_000))
         assert job.state == "ready"
+        monkeypatch.setattr(Clock, "now_ms", lambda _: int((now_s - 100 * 86_400) * 1_000))
+        earlier = queue.submit("t", at=now_s - 99 * 86_400)
+        assert earlier.state == "scheduled"
+        monkeypatch.setattr(Clock, "now_ms", lambda _: int((now_s - 98 * 86_400) * 1_000))
+        assert earlier.state == "ready"
