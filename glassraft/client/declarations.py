@@ -33,13 +33,13 @@ class Declarations:
                 return declarations
 
     def drop(self, task: str, queue: str = "") -> None:
-        """Remove an obsolete declaration. If a running worker still has it, it returns within seconds.
+        """Remove an obsolete declaration.
 
         Args:
             task: Name of the task.
             queue: The queue of the declaration, or `""` to remove all of the task's declarations.
 
         Raises:
-            Fault: `not_found` if there is no such declaration.
+            Fault: `not_found` if there is no such declaration, or `bad_argument` if a running worker still has it.
         """
         self._send_command("DropDeclaration", task, queue)

@@ -61,7 +61,7 @@ def queue_settings_to_wire(settings: Mapping[str, Any]) -> dict[str, Any]:
                 case list([starts, int(period)]):
                     raise BadArgument(
                         f"{name} {wire[name]} is ambiguous, because a saved rate has its period in milliseconds: give "
-                        f'a tuple ({starts}, SECONDS), or a period with a unit, as in [{starts}, "{period}ms"]'
+                        f'the unit, as in [{starts}, "{period}s"] or [{starts}, "{period}ms"], or a tuple with seconds'
                     )
                 case (starts, seconds):
                     wire[name] = [starts, duration_to_ms(seconds)]

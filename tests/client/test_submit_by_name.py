@@ -94,8 +94,7 @@ def test_cli_reports_held_key_and_unknown_task(
     assert output.err == f"job {first.out.strip()} holds the key 'k': nothing was submitted\n"
     assert main(["submit", "elsewhere", "--unchecked"]) == 0
     expected = (
-        "the task 'elsewhere' is not registered here, so some options in @task, such as queue and partition, "
-        "do not apply; "
+        "the task 'elsewhere' is not registered here, so the name and the arguments are not checked; "
         "load the task's file with --tasks\n"
     )
     assert capsys.readouterr().err == expected

@@ -154,7 +154,7 @@ def test_installed_worker_runs_jobs_from_other_directory_given_follower_address(
             submit = ("submit", "double", 21, "--wait", "--within", 60, "--json")
             process = run(bin_dir / "glassraft", *submit, directory=tmp_path, GLASSRAFT_CLUSTER=address)
             assert process.returncode == 0, process.stderr
-            assert "'double' is not registered here" in process.stderr  # So its `@task` options do not apply.
+            assert "'double' is not registered here" in process.stderr
             assert json.loads(process.stdout)["result"] == 42
         finally:
             worker.send_signal(signal.SIGTERM)

@@ -27,4 +27,5 @@ def _list_declarations_command(options: argparse.Namespace) -> None:
 def _drop_declaration_command(options: argparse.Namespace) -> None:
     with args.open_queue(options) as queue:
         queue.declarations.drop(options.task, options.queue)
-    print_as_json_or_text(options, {"dropped": options.task}, lambda _: f"dropped the declaration of {options.task}")
+    scope = f"its declaration for the queue {options.queue}" if options.queue else "its declarations"
+    print_as_json_or_text(options, {"dropped": options.task}, lambda _: f"{options.task}: dropped {scope}")
