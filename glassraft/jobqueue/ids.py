@@ -85,7 +85,7 @@ def _parse_id_prefix(prefix: str) -> int:
 
 
 def _parse_id_allowing_typos(text: str) -> int:
-    stripped = text.strip() if isinstance(text, str) else ""
+    stripped = text.strip()[:100] if isinstance(text, str) else ""  # Correcting megabytes would stall the node.
     letter, digits = stripped[:1].lower(), stripped[1:].translate(_TYPO_CORRECTIONS).lower()
     if not digits or len(digits) != _PREFIX_LETTER_TO_ID_LENGTH.get(letter) or digits[0] == "0":
         raise _invalid_id_error(text)

@@ -105,7 +105,7 @@ def check_name(value: Any, label: str = "name") -> str:
 
 
 def short_repr(value: object) -> str:
-    text = repr(value)
+    text = repr(value[:60] if isinstance(value, str) else value)
     return text if len(text) <= 60 else text[:57] + "..."
 
 
