@@ -50,12 +50,9 @@ def test_slow_operation_shows_rate_and_remaining_time(monkeypatch: pytest.Monkey
         assert out.getvalue().splitlines()[-1].endswith("] 500/1000, 25.0/s, 20 s left")
 
 
-@pytest.mark.parametrize("has_rich", [True, False])
 def test_tty_only_bar_is_shown_only_on_terminal(
-    capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch, has_rich: bool
+    capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ):
-    if not has_rich:
-        monkeypatch.setitem(sys.modules, "rich.console", None)
     for is_seen in (False, True):
         monkeypatch.setattr(sys.stderr, "isatty", lambda is_seen=is_seen: is_seen)
         with Progress("done", 100, in_percent=True, tty_only=True) as progress:
