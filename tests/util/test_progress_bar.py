@@ -50,9 +50,7 @@ def test_slow_operation_shows_rate_and_remaining_time(monkeypatch: pytest.Monkey
         assert out.getvalue().splitlines()[-1].endswith("] 500/1000, 25.0/s, 20 s left")
 
 
-def test_tty_only_bar_is_shown_only_on_terminal(
-    capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
-):
+def test_tty_only_bar_is_shown_only_on_terminal(capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch):
     for is_seen in (False, True):
         monkeypatch.setattr(sys.stderr, "isatty", lambda is_seen=is_seen: is_seen)
         with Progress("done", 100, in_percent=True, tty_only=True) as progress:

@@ -71,7 +71,7 @@ def test_option_that_does_not_fit_is_left_out(queue: QueueDriver) -> None:
 
 def test_retried_submission_survives_a_declaration_and_an_upgraded_leader(queue: QueueDriver) -> None:
     old, new = (
-        prepare_for_retries(commands.check_submit_jobs_command([{"task": "task", **nulls}]), may_keep_order=True)
+        prepare_for_retries(commands.check_submit_jobs_command([{"task": "task", **nulls}]))
         for nulls in ({}, dict.fromkeys(OPTIONS_BEFORE_CLAIM))
     )
     first = queue.command("Submit", old, SESSION, 1, 1).response
