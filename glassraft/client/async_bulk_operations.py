@@ -27,7 +27,8 @@ from glassraft.client.stalled_waits import StallDetector
 from glassraft.client.wait_for_jobs import convert_no_quorum_to_timeout, timeout_to_seconds
 from glassraft.tasks.argument_copies import copy_plain_containers
 from glassraft.tasks.current_job_context import free_worker_slot_while_waiting
-from glassraft.tasks.job_specs import Duration, JobSpec
+from glassraft.tasks.job_specs import JobSpec
+from glassraft.tasks.times import Duration
 
 if TYPE_CHECKING:
     from glassraft.client.async_client import AsyncJob

@@ -16,14 +16,8 @@ from glassraft.client.wait_for_jobs import MIN_POLL_TIMEOUT_S, convert_no_quorum
 from glassraft.errors import NotFinished
 from glassraft.tasks.current_job_context import free_worker_slot_while_waiting
 from glassraft.tasks.job_handle import Job
-from glassraft.tasks.job_specs import (
-    Duration,
-    JobSpec,
-    build_job_spec,
-    get_task_name,
-    instant_to_ms,
-    normalise_job_spec,
-)
+from glassraft.tasks.job_specs import JobSpec, build_job_spec, get_task_name, normalise_job_spec
+from glassraft.tasks.times import Duration, instant_to_ms
 
 if TYPE_CHECKING:
     from glassraft.client.client import JobQueue

@@ -11,7 +11,6 @@ from typing import TYPE_CHECKING, Any, Final
 
 from glassraft.api_types import ClaimedJob
 from glassraft.client.client import JobQueue
-from glassraft.client.outcome_sending import send_outcomes
 from glassraft.embedded.clock import ManualClock
 from glassraft.errors import BadArgument, GlassraftError, JobFailed
 from glassraft.jobqueue.canonical_json import parse
@@ -142,10 +141,7 @@ def report_unsuccessful_attempt(queue: JobQueue, job: ClaimedJob, outcome: Attem
     else:
         delay_ms = round(1_000 * outcome.snooze_s)
         release = Release(job["id"], job["token"], delay_ms, outcome.error, pending_calls=outcome.pending_calls)
-        [response] = send_outcomes(queue, [release])
-        if not response["ok"]:
-            raise Fault.named(response["why"], response["message"])
-        state = response["state"]
+        state = queue._worker_client.report_one(release)
         if state != DEAD:
             return None
         error = reword_stored_message(queue.get(job["id"]).get("error", ""))

@@ -9,12 +9,13 @@ from collections.abc import Iterable, Iterator, Mapping
 from typing import TYPE_CHECKING, Any, Final
 
 from glassraft.client.batches import Batch
+from glassraft.client.command_sizes import split_jobs_into_commands
 from glassraft.jobqueue.canonical_json import encode_json_without_validation
 from glassraft.tasks.current_job_context import get_map_owner
 from glassraft.tasks.job_handle import Job
-from glassraft.tasks.job_specs import encode_job_as_json, encode_jobs_as_commands, normalise_job_spec
-from glassraft.tasks.tracing import add_trace_context, add_trace_context_lazily
+from glassraft.tasks.job_specs import normalise_job_spec
 from glassraft.tasks.typed_calls import encode_job_arguments
+from glassraft.tasks.wire_jobs import encode_job, encode_jobs
 
 if TYPE_CHECKING:
     from glassraft.client.client import JobQueue
@@ -33,9 +34,9 @@ class NamedMap:
         self._name = name
         self._owner, self._batches_of_attempt = get_map_owner()
         self._checksum = hashlib.sha256()
-        self._commands = encode_jobs_as_commands(add_trace_context_lazily(self._read_specs(specs)))
+        self._commands = split_jobs_into_commands(encode_jobs(self._read_specs(specs)))
         if then is not None:
-            encode_job_as_json(then)  # Rejects arguments that are not JSON.
+            encode_job(then)  # Rejects arguments that are not JSON.
             self._checksum.update(b"then")
             self._add_to_checksum(then)
 
@@ -61,7 +62,7 @@ class NamedMap:
 
     def submit_then(self, then: Mapping[str, Any]) -> Job[Any]:
         position = sum(map(len, self._commands))
-        commands = encode_jobs_as_commands(add_trace_context([then]))
+        commands = split_jobs_into_commands(encode_jobs([then]))
         return self._queue._submit_commands(commands, lambda jobs, _: self._send(jobs, position))[0]
 
     def close(self) -> None:

@@ -3,26 +3,19 @@
 The nodes validate the values (see queue_options.py and cluster_settings.py in jobqueue/commands).
 """
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from typing import Any, Final, TypeVar, cast
 
 from glassraft.api_types import ClusterSettings, PartitionLimits, QueueSettings
 from glassraft.errors import BadArgument
 from glassraft.jobqueue.commands.cluster_settings import SETTING_RANGES
-from glassraft.tasks.job_specs import duration_to_ms, time_option_to_ms
+from glassraft.tasks.times import duration_to_ms, time_option_to_ms
 
 _MS_SUFFIX: Final = "_ms"
 DURATION_SETTINGS: Final = frozenset(
     name.removesuffix(_MS_SUFFIX) for name in SETTING_RANGES if name.endswith(_MS_SUFFIX)
 )
 """Names of the cluster settings that are durations."""
-
-
-def worker_queue_names_to_wire(queues: Sequence[str] | Mapping[str, int]) -> Sequence[str] | Mapping[str, int]:
-    """Convert the queues that a worker claims from to a JSON-serializable list of names or dictionary of weights."""
-    if isinstance(queues, str):
-        return [queues]
-    return dict(queues) if isinstance(queues, Mapping) else list(queues)
 
 
 class WireFormatRateLimit(list[int]):

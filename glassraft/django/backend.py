@@ -24,9 +24,10 @@ from glassraft.jobqueue.ids import is_deferred_id
 from glassraft.jobqueue.validators import SizeLimits, TooLarge
 from glassraft.rpc.xmlrpc_faults import Fault
 from glassraft.tasks.job_handle import Job
-from glassraft.tasks.job_specs import job_to_wire, merge_shared_options
+from glassraft.tasks.job_specs import merge_shared_options
 from glassraft.tasks.options import check_options
 from glassraft.tasks.registry import TASKS
+from glassraft.tasks.wire_jobs import job_to_wire
 from glassraft.util.multi_value_mappings import LostValues
 
 

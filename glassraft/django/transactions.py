@@ -13,9 +13,9 @@ from glassraft.django.commit import Commit
 from glassraft.django.commit_callbacks import make_commit_callback
 from glassraft.django.json_values import to_json_value
 from glassraft.django.options import task_name
-from glassraft.tasks.argument_copies import copy_job_spec
 from glassraft.tasks.default_queue import default_queue
-from glassraft.tasks.job_specs import build_job_spec, encode_job_as_json
+from glassraft.tasks.job_specs import build_job_spec
+from glassraft.tasks.wire_jobs import encode_job, encode_jobs
 
 
 def submit_on_commit(task: Any, /, *args: Any, **kwargs: Any) -> None:
@@ -40,15 +40,14 @@ def submit_on_commit(task: Any, /, *args: Any, **kwargs: Any) -> None:
     if isinstance(task, Task):
         queue = None
         if isinstance(backend := task.get_backend(), Backend):
-            encode_job_as_json(backend.build_job_spec(task, args, kwargs))
+            encode_job(backend.build_job_spec(task, args, kwargs))
             queue = backend.queue
         json_args, json_kwargs = to_json_value([args, kwargs])
         _submit_after_commit(task_name(task), queue, lambda: task.enqueue(*json_args, **json_kwargs))
     else:
-        spec = copy_job_spec(build_job_spec(task, args, kwargs))
+        spec = build_job_spec(task, args, kwargs)
         queue = default_queue()
-        encode_job_as_json(spec)
-        _submit_after_commit(spec["task"], queue, partial(queue.submit_many, [spec]))
+        _submit_after_commit(spec["task"], queue, partial(queue.submit_many, encode_jobs([spec])))
 
 
 def _submit_after_commit(name: str, queue: JobQueue | None, submit: Callable[[], object]) -> None:

@@ -7,7 +7,7 @@ import time
 from collections.abc import Callable
 
 from glassraft.errors import BadArgument
-from glassraft.tasks.job_specs import Duration, duration_to_ms
+from glassraft.tasks.times import Duration, duration_to_ms
 
 
 class Clock:

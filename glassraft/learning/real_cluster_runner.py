@@ -27,7 +27,7 @@ from glassraft.supervisor import wait_for_leader
 from glassraft.supervisor.admin_client import set_network_faults
 from glassraft.supervisor.leader_discovery import Leader, fetch_node_status
 from glassraft.supervisor.local_cluster import LocalCluster
-from glassraft.tasks.job_specs import encode_job_as_json
+from glassraft.tasks.wire_jobs import encode_job
 from glassraft.util.non_raising_logging import log_exception
 
 LESSON_CLUSTER_SETTINGS: Final = {
@@ -187,7 +187,7 @@ class LessonCommandExecutor:
         try:
             if target == "old":
                 with closing(Connection(*self.config.addresses()[self._old_leader])) as connection:
-                    connection.call("Submit", "", 0, 0, encode_job_as_json(job), timeout_s=CLIENT_TIMEOUT_S)
+                    connection.call("Submit", "", 0, 0, encode_job(job).text, timeout_s=CLIENT_TIMEOUT_S)
             else:
                 with JobQueue(self.config.path, timeout_s=CLIENT_TIMEOUT_S) as queue:
                     queue.submit_many([job])

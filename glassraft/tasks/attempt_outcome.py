@@ -1,6 +1,6 @@
 """The outcome of calling a task, which an executor passes to the worker's core."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from typing import Any, Final, NamedTuple
 
 
@@ -11,8 +11,8 @@ class AttemptOutcome(NamedTuple):
     result: str = ""
     error: str = ""
     traceback: str = ""
-    submit: Sequence[Mapping[str, Any]] = ()
-    """Specs of the follow-up jobs to submit in the same command that marks this job as succeeded."""
+    submit: Sequence[Any] = ()
+    """The specs or `WireJob`s of the follow-up jobs, which are submitted in the same command as the completion."""
     retry: bool = True
     """Whether the failed job may be retried."""
     snooze_s: float | None = None

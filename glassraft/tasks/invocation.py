@@ -7,6 +7,7 @@ run tasks through `run_task` or `run_task_async`.
 import inspect
 import logging
 import os
+import pickle
 import sys
 import time
 import traceback
@@ -29,11 +30,12 @@ from glassraft.tasks.exception_groups import (
 from glassraft.tasks.hook_context import HookContext
 from glassraft.tasks.hook_failures import HookFailure
 from glassraft.tasks.hooks import NO_HOOKS, JobLifecycleHooks, has_awaited_process_hook
+from glassraft.tasks.job_specs import JobSpec
 from glassraft.tasks.outcomes import Cancel, GiveUp, JobTimedOut, Snooze
 from glassraft.tasks.pending_calls import LOST_CALLS_MESSAGE, has_lost_calls, list_pending_calls
-from glassraft.tasks.portable_specs import make_portable
 from glassraft.tasks.registry import TASKS, Task
 from glassraft.tasks.typed_calls import suggest_typed_task
+from glassraft.tasks.wire_jobs import WireJob, encode_job
 from glassraft.util.multi_value_mappings import LostValues
 
 LOGGER: Final = logging.getLogger("glassraft.worker")
@@ -153,9 +155,20 @@ def ensure_picklable(outcome: AttemptOutcome) -> AttemptOutcome:
     if not outcome.submit:
         return outcome
     try:
-        return outcome._replace(submit=tuple(make_portable(spec) for spec in outcome.submit))
+        return outcome._replace(submit=tuple(map(_encode_for_worker, outcome.submit)))
     except Exception as error:  # The application's objects can raise any exception.
         return AttemptOutcome(False, error=f"completion was rejected: {error}"[:MAX_ERROR_BYTES], retry=False)
+
+
+def _encode_for_worker(spec: JobSpec | WireJob) -> JobSpec | WireJob:
+    """Encode a follow-up job. One that names a typed task which only the worker has imported must keep its objects."""
+    try:
+        return encode_job(spec)
+    except BadArgument:
+        with suppress(Exception):  # Custom pickling code can raise any exception.
+            pickle.loads(pickle.dumps(spec, pickle.HIGHEST_PROTOCOL))
+            return spec
+        raise
 
 
 @contextmanager

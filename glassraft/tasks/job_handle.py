@@ -10,7 +10,7 @@ from glassraft.api_types import JobDetails
 
 if TYPE_CHECKING:
     from glassraft.client.client import JobQueue
-    from glassraft.tasks.job_specs import Duration
+    from glassraft.tasks.times import Duration
 
 R_co = TypeVar("R_co", covariant=True)
 

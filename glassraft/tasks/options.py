@@ -12,10 +12,9 @@ from glassraft.tasks.job_specs import (
     DEFAULT_JOB_OPTIONS_BY_TASK,
     OPTIONS_REQUIRING_UNIQUE_KEY,
     WIRE_NAME_BY_DECLARED_OPTION,
-    Duration,
-    Instant,
-    job_to_wire,
 )
+from glassraft.tasks.times import Duration, Instant
+from glassraft.tasks.wire_jobs import job_to_wire
 
 
 class TaskOptions(TypedDict, total=False):

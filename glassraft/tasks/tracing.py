@@ -6,7 +6,7 @@ optional and costs nothing if it is unused. Its errors are logged and do not aff
 
 import logging
 import sys
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import AbstractContextManager, contextmanager
 from functools import cache, partial
 from importlib.util import find_spec
@@ -26,20 +26,7 @@ TRACE_API_MODULE: Final = "opentelemetry.trace"
 # Submitting jobs
 
 
-def add_trace_context(jobs: Sequence[Mapping[str, Any]]) -> Sequence[Mapping[str, Any]]:
-    """Return the job specs with the current trace context added to those that have no `trace` option."""
-    return list(add_trace_context_lazily(jobs))
-
-
-def add_trace_context_lazily(jobs: Iterable[Mapping[str, Any]]) -> Iterable[Mapping[str, Any]]:
-    """Add the trace context like `add_trace_context`, but read each spec only when it is needed."""
-    trace = _get_trace_context()
-    if not trace:
-        return jobs
-    return (job if job.get("trace") is not None else {**job, "trace": trace} for job in jobs)
-
-
-def _get_trace_context() -> Mapping[str, str]:
+def get_trace_context() -> Mapping[str, str]:
     """Return the current trace context as the propagators encode it, or an empty mapping without a valid span."""
     api = sys.modules.get(TRACE_API_MODULE)
     if api is None:

@@ -22,8 +22,8 @@ from glassraft.worker.core.worker_core import Phase, WorkerCore
 from glassraft.worker.executors.base import JobRunner
 from glassraft.worker.executors.execution import Execution
 from glassraft.worker.lease_renewal_process import LeaseRenewalProcess
+from glassraft.worker.logger import LOGGER
 from glassraft.worker.module_reports import TaskNameConflict
-from glassraft.worker.queue_client_interface import LOGGER
 from glassraft.worker.queue_requests import QueueRequests
 
 if TYPE_CHECKING:

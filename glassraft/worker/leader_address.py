@@ -6,15 +6,8 @@ That address may be a forwarded port. The members' own addresses may then be unr
 from collections.abc import Sequence
 
 from glassraft.client.default_cluster import DefaultClusterTransport
-from glassraft.client.transport import Transport
 from glassraft.rpc.client_credentials import NodeAddressesAndCredentials
 from glassraft.rpc.leader_client import LeaderClient
-
-
-def find_transport(queue: object) -> Transport | None:
-    """Return the transport of a queue object, or None if it is an application's own and has none."""
-    transport = getattr(queue, "_transport", None)
-    return transport if isinstance(transport, Transport) else None
 
 
 def find_leader_client(queue: object) -> LeaderClient | None:

@@ -26,7 +26,7 @@ from glassraft.rpc.leader_client import LeaderClient
 from glassraft.util.stop_with_parent import block_terminal_signals, hangup_signals_to_handle
 from glassraft.worker.core.attempt import Attempt
 from glassraft.worker.leader_address import adopt_addresses
-from glassraft.worker.queue_client_interface import LOGGER
+from glassraft.worker.logger import LOGGER
 
 WORKER_HEARTBEAT_INTERVAL_FRACTION: Final = 1 / 3
 """Interval of a worker's heartbeats to its lease renewal process, as a fraction of the lease renewal interval."""

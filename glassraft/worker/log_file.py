@@ -26,7 +26,7 @@ from glassraft.rpc.leader_client import LeaderClient
 from glassraft.rpc.xmlrpc_faults import Fault
 from glassraft.util.file_ownership import find_other_owner
 from glassraft.worker.core import actions, events
-from glassraft.worker.queue_client_interface import LOGGER
+from glassraft.worker.logger import LOGGER
 
 MAX_BURST_LINES: Final = 120.0
 SUSTAINED_LINES_PER_S: Final = 2.0

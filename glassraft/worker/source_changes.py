@@ -14,7 +14,7 @@ from types import ModuleType
 from typing import Final
 
 import glassraft
-from glassraft.worker.queue_client_interface import LOGGER
+from glassraft.worker.logger import LOGGER
 
 SOURCE_CHECK_INTERVAL_S: Final = 2.0
 MAX_FILES_NAMED: Final = 3

@@ -10,7 +10,7 @@ import pytest
 
 from glassraft import JobQueue
 from glassraft.cli import worker_logging
-from glassraft.worker.queue_client_interface import LOGGER
+from glassraft.worker.logger import LOGGER
 from tests.conftest import MakeCluster
 from tests.support.live_cluster import eventually
 from tests.support.scripts import ROOT

@@ -143,8 +143,8 @@ def test_claim_is_retried_with_rest_of_its_wait(
     monkeypatch.setattr(full, "call", call)
     queue = JobQueue([("127.0.0.1", port) for port in (1, 2, 3)], timeout_s=600)
     assert not queue.take("worker", ["default"], 2, wait=10)
-    assert [round(params[-1] / 1000) for params in calls] == [10, 4, 0]
-    assert len({params[:-1] for params in calls}) == 1, "a retry keeps its session and sequence number"
+    assert [round(params[7] / 1000) for params in calls] == [10, 4, 0]
+    assert len({params[:7] for params in calls}) == 1, "a retry keeps its session and sequence number"
 
 
 @pytest.mark.parametrize("timeout", [None, 30, 1_000])

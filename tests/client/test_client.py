@@ -294,7 +294,7 @@ def test_take_and_submit_use_separate_sessions(cluster: FakeCluster, queue: JobQ
 def test_complete_is_retried_after_lost_response(cluster: FakeCluster, queue: JobQueue) -> None:
     cluster.injected_failures.append(lose_response)
     assert queue.complete("a", 1, 5) == "told"
-    assert [method for method, _ in cluster.calls if method == "Complete"][:2] == ["Complete", "Complete"]
+    assert [method for method, _ in cluster.calls if method == "CompleteMany"][:2] == ["CompleteMany"] * 2
 
 
 @pytest.mark.parametrize("name", ["stale_token", "wrong_state"])

@@ -40,7 +40,7 @@ def submit_twice_and_claim(name, options, tasks):
     """Return each job that a worker of these tasks has claimed, with the responses to the two submissions."""
     clock = ManualClock(1_900_000_000)
     with JobQueue.embedded(clock=clock) as queue:
-        ModuleReports(queue, "w", ["default"], tasks).check_once({})
+        ModuleReports(queue._worker_client, "w", ["default"], tasks).check_once({})
         declared = {"options": encode_declared_options(tasks), "max_attempts": {}}
         if attempts := tasks["work"].job_options.get("max_attempts"):
             declared["max_attempts"] = {"work": attempts}

@@ -11,6 +11,7 @@ from hypothesis import strategies as st
 
 from glassraft import Cancel, JobQueue, Snooze, task
 from glassraft.client.job_claim_api import WorkerApiMixin
+from glassraft.client.worker_client import WorkerClient
 from glassraft.jobqueue.commands import commands
 from glassraft.jobqueue.validators import (
     LOOSEST_COMMAND_SIZE_LIMITS,
@@ -58,19 +59,20 @@ class RecordingTransport:
 
     def call(self, *params: object) -> dict[str, str]:
         self.sizes.append(len(str(params)))
-        return {"state": "dead", "jobs": "[]"}
+        return {"jobs": '[{"ok": true, "state": "dead"}]'}
 
 
 @pytest.mark.parametrize("character", ["<", "\x1b", "\ud800", "😀"])
 def test_client_truncates_texts_before_sending_them(character: str) -> None:
     client: Any = WorkerApiMixin()
-    client._transport, text = RecordingTransport(), character * HUGE
+    transport, text = RecordingTransport(), character * HUGE
+    client._worker_client = WorkerClient(transport, None)
     client.fail("c16j00", 1, text, text)
     client.fail_many([("c16j00", 1, text, text, True)])
     client.release("c16j00", 1, 0, text)
     client.release_many([("c16j00", 1, 0, text)])
     client.cancel_attempt("c16j00", 1, text)
-    assert max(client._transport.sizes) < HUGE / 2
+    assert max(transport.sizes) < HUGE / 2
 
 
 @pytest.fixture

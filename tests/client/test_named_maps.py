@@ -8,8 +8,8 @@ from types import SimpleNamespace
 import pytest
 
 from glassraft import AsyncJobQueue, Fault, JobQueue, PartlySubmitted, current_job, map, task
+from glassraft.client import command_sizes
 from glassraft.jobqueue.machine.workflows import job_batches
-from glassraft.tasks import job_specs
 from glassraft.tasks.current_job_context import use_as_current_job
 from glassraft.testing import ManualClock, drain, isolated_queue
 
@@ -36,7 +36,7 @@ def queue(clock, tasks_as_before, monkeypatch):
 
 def set_jobs_per_command(monkeypatch, count):
     limits = SimpleNamespace(max_items=count, max_command_bytes=4_000_000)
-    monkeypatch.setattr(job_specs, "DEFAULT_COMMAND_SIZE_LIMITS", limits)
+    monkeypatch.setattr(command_sizes, "DEFAULT_COMMAND_SIZE_LIMITS", limits)
 
 
 @pytest.fixture

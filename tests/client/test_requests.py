@@ -11,7 +11,7 @@ from glassraft.client.client import JobQueue
 from glassraft.errors import BadArgument
 from glassraft.jobqueue import ids
 from glassraft.rpc.xmlrpc_faults import Fault
-from glassraft.tasks.job_specs import job_to_wire
+from glassraft.tasks.wire_jobs import job_to_wire
 from tests.client.fake_cluster import FakeCluster
 
 
@@ -106,9 +106,9 @@ def test_invalid_job_spec_is_rejected_before_sending(
 def test_take_sends_given_and_default_parameters(cluster: FakeCluster, queue: JobQueue) -> None:
     queue.take("w1", ["a", "b"], 5, lease=2.5, wait=0.01)
     method, params = cluster.calls[0]
-    assert (method, params[3:]) == ("Take", ("w1", '["a","b"]', 5, 2500, 10))
+    assert (method, params[3:8]) == ("Take", ("w1", '["a","b"]', 5, 2500, 10))
     queue.take("w1")
-    assert cluster.calls[-1][1][3:] == ("w1", '["default"]', 1, 30_000, 0)
+    assert cluster.calls[-1][1][3:8] == ("w1", '["default"]', 1, 30_000, 0)
 
 
 def test_worker_methods_send_expected_parameters(cluster: FakeCluster, queue: JobQueue) -> None:
@@ -118,23 +118,24 @@ def test_worker_methods_send_expected_parameters(cluster: FakeCluster, queue: Jo
         "w",
         10_000,
         '[["a",1],["b",2,0.5,"half"]]',
+        "{}",
     ]
     assert queue.complete("a", 1, {"x": None}) == "told"
-    assert queue.complete_many([("a", 1, "r")]) == ['[["a",1,"r"]]']
+    assert queue.complete_many([("a", 1, "r")], run_times=[0.5]) == [{"ok": True, "state": "told"}]
     assert queue.fail("a", 1, "E", "T", retry=False) == "told"
     assert queue.release("a", 1, 0.5, "why") == "told"
-    assert [params for _, params in cluster.calls[1:]] == [
-        ("a", 1, '{"x":null}'),
-        ('[["a",1,"r"]]',),
-        ("a", 1, "E", "T", False),
-        ("a", 1, 500, "why"),
+    assert cluster.calls[1:] == [
+        ("CompleteMany", ('[["a",1,{"x":null}]]', "null", "null")),
+        ("CompleteMany", ('[["a",1,"r"]]', "[500]", "null")),
+        ("FailMany", ('[["a",1,"E","T",false]]', "null", "null")),
+        ("ReleaseMany", ('[["a",1,500,"why"]]', "null", "null")),
     ]
 
 
 def test_fail_escapes_control_characters(cluster: FakeCluster, queue: JobQueue) -> None:
     """ANSI colour codes in a traceback must not prevent the failure from being reported."""
     queue.fail("a", 1, "\x1b[31mred\x1b[0m\ud800", "line\r\n\x00")
-    assert cluster.calls[0][1][2:4] == ("\\x1b[31mred\\x1b[0m\\ud800", "line\r\n\\x00")
+    assert json.loads(cluster.calls[0][1][0])[0][2:4] == ["\\x1b[31mred\\x1b[0m\\ud800", "line\r\n\\x00"]
 
 
 def test_jobs_with_positional_dependencies_must_fit_into_one_command(cluster: FakeCluster, queue: JobQueue) -> None:

@@ -11,7 +11,7 @@ from glassraft.cli import options
 from glassraft.client.settings_conversion import cluster_settings_to_wire, queue_settings_to_wire
 from glassraft.errors import BadArgument
 from glassraft.jobqueue import time_parsing
-from glassraft.tasks.job_specs import job_to_wire
+from glassraft.tasks.wire_jobs import job_to_wire
 
 HOUR_S = 3_600
 

@@ -157,10 +157,8 @@ SUBMIT = encode_call("Submit", ["s", 1, 2, "{}"]).decode()
         ("Submit", ["s", 1, 2, "{}"]),
         ("SubmitMany", ["s", 1, 2, "[]"]),
         ("Ping", []),
-        ("Take", ["s", 1, 2, "w", "[]", 1, 30_000, 0]),
-        ("Take", ["s", 1, 2, "w", "[]", 1, 30_000, 0, "{}"]),
-        ("Complete", ["a1", 2, "null"]),
-        ("CompleteMany", ["[]"]),
+        ("Take", ["s", 1, 2, "w", "[]", 1, 30_000, 0, "{}", 0, 0, False, "[]", "null", "null", "{}", "{}"]),
+        ("CompleteMany", ["[]", "null", "null"]),
         ("Wait", ["[]", 1]),
     ],
 )

@@ -1,20 +1,21 @@
 """A queue for worker tests: the real state machine in memory, with a slowed clock and no cluster."""
 
+import json
 import sqlite3
 import threading
 import time
 from collections.abc import Iterable, Sequence
 from typing import Any
 
-from glassraft.client.job_claim_api import LeaseRenewals
-from glassraft.client.worker_admin_api import ClaimedJobs, encode_job_success_report
+from glassraft.client.worker_admin_api import ClaimedJobs
+from glassraft.client.worker_client import ClaimRequest, LeaseRenewals, _encode_outcome
 from glassraft.errors import GlassraftError
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.commands import commands
+from glassraft.jobqueue.commands.records import Outcome, Renewal
 from glassraft.jobqueue.machine import schema
 from glassraft.jobqueue.machine.state_machine import StateMachine
 from glassraft.jobqueue.queries.reader import QueueReader
-from glassraft.rpc.xmlrpc_faults import Fault
 
 PACE = 0.2
 """Speed of cluster time relative to real time. A worker on a busy host has five times as long to renew its leases."""
@@ -40,6 +41,8 @@ class InMemoryQueue:
         self.max_jobs_per_take = 0
         self.extend_count = 0
         self.completion_batch_sizes: list[int] = []  # number of completions in each call
+        self.follow_ups: dict[str, Any] = {}  # in wire format, by the ID of the completed job
+        self._worker_client = self
 
     def close(self) -> None:
         self.connection.close()
@@ -77,17 +80,16 @@ class InMemoryQueue:
             time.sleep(0.01)
         return details
 
-    # Methods that a worker calls
+    # The methods of `WorkerClient`
 
-    def take(self, worker: str, queues: Any, count: int, *, lease: float, wait: float, **_: Any) -> ClaimedJobs:
+    def claim(self, request: ClaimRequest) -> ClaimedJobs:
         """Claim jobs, but grant no extra ones for the worker's buffer."""
-        if not count:
+        if not request.count:
             return ClaimedJobs([])
-        deadline = time.monotonic() + wait
+        deadline = time.monotonic() + request.wait_ms / 1_000
+        claim = commands.check_claim_jobs_command(request.worker, list(request.queues), request.count, request.lease_ms)
         while True:
-            taken = self.command(
-                "Take", commands.check_claim_jobs_command(worker, list(queues), count, round(lease * 1_000))
-            )
+            taken = self.command("Take", claim)
             self.max_jobs_per_take = max(self.max_jobs_per_take, len(taken))
             if taken:
                 with self.lock:
@@ -96,37 +98,25 @@ class InMemoryQueue:
                 return ClaimedJobs([])
             time.sleep(0.01)
 
-    def extend(self, worker: str, items: Iterable[Sequence[Any]], *, lease: float, about: Any = None) -> Any:
+    def renew(self, worker: str, renewals: Iterable[Renewal], lease_ms: int, about: Any) -> LeaseRenewals:
         self.extend_count += 1
-        arguments = commands.check_extend_leases_command(worker, [list(item) for item in items], round(lease * 1_000))
+        arguments = commands.check_extend_leases_command(worker, [each.to_wire() for each in renewals], lease_ms)
         return LeaseRenewals(self.command("Extend", arguments))
 
-    def fail(self, job: str, token: int, error: str, traceback: str, *, retry: bool = True) -> str:
-        return self.single_item_command(
-            "Fail", commands.check_fail_jobs_command([[job, token, error, traceback, retry]])
-        )
+    def report(self, outcomes: Sequence[Outcome]) -> Any:
+        op = outcomes[0].op
+        items = [json.loads(_encode_outcome(each)) for each in outcomes]
+        if op == "Complete":
+            self.completion_batch_sizes.append(len(items))
+            self.follow_ups |= {item[0]: item[3] for item in items if len(item) > 3}
+        return self.command(op, getattr(commands, f"check_{op.lower()}_jobs_command")(items))
 
-    def complete_many(self, items: Iterable[Sequence[Any]], **_: Any) -> Any:
-        wire = [list(encode_job_success_report(item)) for item in items]
-        self.completion_batch_sizes.append(len(wire))
-        return self.command("Complete", commands.check_complete_jobs_command(wire))
-
-    def fail_many(self, items: Iterable[Sequence[Any]], **_: Any) -> Any:
-        return self.command("Fail", commands.check_fail_jobs_command([list(item) for item in items]))
-
-    def release_many(self, items: Iterable[Sequence[Any]], **_: Any) -> Any:
-        wire = [[job, token, round(delay * 1_000), *more] for job, token, delay, *more in items]
-        return self.command("Release", commands.check_release_jobs_command(wire))
-
-    def tell_unknown(self, worker: str, tasks: Iterable[str], queue: str, task: str) -> dict[str, bool]:
+    def tell_tasks(self, *_: object) -> dict[str, bool]:
         return {"others": False}
 
-    def tell_problem(self, worker: str, queues: Any, problem: str, *, about: Any) -> None: ...
+    def tell_modules(self, *_: object, timeout_s: float | None) -> dict[str, Any]:
+        return {}
 
-    def tell_end(self, worker: str, life: str) -> None: ...
+    def tell_problem(self, *_: object) -> None: ...
 
-    def single_item_command(self, op: str, arguments: str) -> str:
-        [response] = self.command(op, arguments)
-        if not response["ok"]:
-            raise Fault.named(response["why"], response["message"], {"state": response["state"]})
-        return str(response["state"])
+    def tell_end(self, *_: object) -> None: ...

@@ -7,8 +7,8 @@ import pytest
 
 from glassraft import JobQueue
 from glassraft.jobqueue.commands.job_options import JOB_OPTIONS_BY_NAME
-from glassraft.tasks.job_specs import Duration, Instant
 from glassraft.tasks.options import CallOptions
+from glassraft.tasks.times import Duration, Instant
 
 TYPES_BY_KIND = {"name": str, "integer": int, "duration": Duration, "timestamp": Instant, "job": Any}
 CONTAINERS_BY_KIND = {"list": Sequence, "json": Mapping}

@@ -47,4 +47,4 @@ def test_release_is_repeated_without_the_calls_for_an_older_node(monkeypatch):
         call = Mock(side_effect=[Fault.named("bad_argument", "item 0 must be ..."), {"jobs": '[{"ok": true}]'}])
         monkeypatch.setattr(queue._transport, "call", call)
         assert queue.release_many([("j", 1, 0, "", False, False, False, False, [7])]) == [{"ok": True}]
-        assert call.call_args.args[1] == '[["j",1,0,"",false,false,false,false]]'
+        assert call.call_args.args[1] == '[["j",1,0,""]]'

@@ -11,8 +11,7 @@ import numpy as np
 import pytest
 
 from glassraft import BadArgument, JobFailed, JobQueue, NoQuorum, Snooze, Worker, current_job, task
-from glassraft.tasks.job_specs import encode_job_as_json
-from glassraft.tasks.portable_specs import make_portable
+from glassraft.tasks.wire_jobs import encode_job
 
 pytestmark = pytest.mark.usefixtures("tasks_as_before")
 
@@ -38,16 +37,15 @@ def make_spec(number: Any) -> dict[str, Any]:
 
 @pytest.mark.parametrize("kind", KINDS)
 def test_duration_accepts_any_real_number(kind: Any) -> None:
-    expected = encode_job_as_json(make_spec(100))
-    assert encode_job_as_json(make_spec(kind(100))) == expected
-    assert encode_job_as_json(make_portable(make_spec(kind(100)))) == expected
+    expected = encode_job(make_spec(100))
+    assert encode_job(make_spec(kind(100))) == expected
     assert Snooze(kind(100)).seconds == 100
 
 
 @pytest.mark.parametrize("value", [*NOT_NUMBERS, True, Decimal("Infinity"), np.int64(-1), 2**1024])
 def test_invalid_duration_is_rejected(value: Any) -> None:
     with pytest.raises(BadArgument, match="delay: expected a non-negative number"):
-        encode_job_as_json({"task": "take_number", "delay": value})
+        encode_job({"task": "take_number", "delay": value})
 
 
 @pytest.mark.parametrize("value", NOT_NUMBERS)
@@ -72,7 +70,7 @@ def test_snooze_beyond_the_limit_of_the_nodes_is_rejected(value: Any) -> None:
 @pytest.mark.parametrize("number", [20261224, 202612241800, 1_800_000_000_000])
 def test_number_is_not_mistaken_for_a_timestamp(kind: Any, number: int) -> None:
     with pytest.raises(BadArgument, match="at: "):
-        encode_job_as_json({"task": "take_number", "at": kind(number)})
+        encode_job({"task": "take_number", "at": kind(number)})
 
 
 @pytest.mark.parametrize("kind", [np.int64, np.float32, Decimal])

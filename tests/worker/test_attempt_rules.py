@@ -128,15 +128,15 @@ def test_completions_are_resent_if_the_claim_that_carried_them_fails(
     queue: JobQueue, log: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     jobs = [queue.submit("logs_start", log, max_attempts=1) for _ in range(5)]
-    dropped, take = [], queue.take
+    dropped, take = [], queue._worker_client.claim
 
-    def fail_once(*args: Any, **options: Any) -> Any:
-        if options.get("complete") and not dropped:
-            dropped.extend(options["complete"])
+    def fail_once(request: Any) -> Any:
+        if request.completions and not dropped:
+            dropped.extend(request.completions)
             raise NoQuorum("no leader")
-        return take(*args, **options)
+        return take(request)
 
-    monkeypatch.setattr(queue, "take", fail_once)
+    monkeypatch.setattr(queue._worker_client, "claim", fail_once)
     with running_workers(make_worker(queue)):
         assert [job.result(10) for job in jobs] == [1] * 5
     assert dropped
@@ -164,14 +164,14 @@ def test_job_is_claimed_again_before_it_starts_if_its_claim_was_in_doubt(
 
 def test_task_sees_a_cancellation_that_precedes_its_start(queue: JobQueue, monkeypatch: pytest.MonkeyPatch) -> None:
     """The renewal that records the start of a last attempt reports the cancellation."""
-    job, take = queue.submit("is_cancelled", max_attempts=1), queue.take
+    job, take = queue.submit("is_cancelled", max_attempts=1), queue._worker_client.claim
 
     def take_and_cancel(*args: Any, **options: Any) -> Any:
         if claimed := take(*args, **options):
             job.cancel()
         return claimed
 
-    monkeypatch.setattr(queue, "take", take_and_cancel)
+    monkeypatch.setattr(queue._worker_client, "claim", take_and_cancel)
     with running_workers(make_worker(queue)):
         assert job.result(10) is True
 

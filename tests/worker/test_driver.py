@@ -94,7 +94,7 @@ def test_heartbeat_includes_a_finished_job_until_it_is_reported(driver, fakes):
     assert driver.ask_to_start(execution.record).may_start
     driver.step(events.Ended(execution.record, SUCCESS))
     assert list_attempts() == [execution.record]
-    driver.step(events.Reported([{"ok": True}]))
+    driver.step(events.Claimed([], [{"ok": True}]))
     assert list_attempts() == []
 
 

@@ -11,7 +11,6 @@ from types import SimpleNamespace
 import pytest
 
 from glassraft import JobQueue
-from glassraft.client.outcome_sending import send_outcomes
 from glassraft.errors import NoQuorum
 from glassraft.jobqueue.commands.records import Completion, Failure, Renewal
 from glassraft.jobqueue.ids import format_job_id
@@ -43,7 +42,7 @@ def test_log_has_the_queues_tokens_states_and_rejections_but_no_results_or_error
         return jobs[0]["token"]
 
     def report(outcome) -> None:
-        log.record(actions.SendOutcomes([outcome]), events.Reported(send_outcomes(queue, [outcome])))
+        log.record(actions.SendOutcomes([outcome]), events.Reported(queue._worker_client.report([outcome])))
 
     def renew(token: int) -> None:
         log.record(actions.SendRenewals([Renewal(job, token)]), events.Renewed(queue.extend("w1", [(job, token)])))

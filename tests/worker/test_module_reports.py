@@ -62,24 +62,22 @@ def test_task_with_an_explicit_name_is_exempt() -> None:
 
 @pytest.fixture
 def leader(monkeypatch: pytest.MonkeyPatch) -> Mock:
-    """The `call` method of the client with which a check reaches the leader."""
-    client = Mock()
-    monkeypatch.setattr(module_reports, "find_transport", lambda _: client)
+    """The client with which a check reaches the leader."""
     monkeypatch.setattr(module_reports, "REPORT_INTERVAL_S", 0.0)
-    return client.call
+    return Mock()
 
 
 def test_check_is_made_up_for_after_an_outage(leader: Mock) -> None:
-    leader.side_effect = [NoQuorum("no leader"), {"conflict": CONFLICT}]
-    check = ModuleReports(None, "w1", ["default"], {plus.name: plus})
+    leader.tell_modules.side_effect = [NoQuorum("no leader"), {"conflict": CONFLICT}]
+    check = ModuleReports(leader, "w1", ["default"], {plus.name: plus})
     for error in (NoQuorum, TaskNameConflict):
         with pytest.raises(error):
             check.check_once({})
 
 
 def test_report_is_repeated_after_an_outage_and_finds_a_later_conflict(leader: Mock) -> None:
-    leader.side_effect = [{"worker": "w1"}, NoQuorum("no leader"), {"conflict": CONFLICT}]
-    check = ModuleReports(None, "w1", ["default"], {plus.name: plus})
+    leader.tell_modules.side_effect = [{"worker": "w1"}, NoQuorum("no leader"), {"conflict": CONFLICT}]
+    check = ModuleReports(leader, "w1", ["default"], {plus.name: plus})
     check.check_once({})
     check.check_once({})
     assert check.begin_repeat_if_due()
@@ -101,8 +99,8 @@ def test_report_is_repeated_after_an_outage_and_finds_a_later_conflict(leader: M
 def test_old_node_or_limit_does_not_stop_a_worker(
     leader: Mock, caplog: pytest.LogCaptureFixture, responses: list[Any], warning: str
 ) -> None:
-    leader.side_effect = responses * 2
-    reports = ModuleReports(None, "w1", ["default"], {plus.name: plus})
+    leader.tell_modules.side_effect = responses * 2
+    reports = ModuleReports(leader, "w1", ["default"], {plus.name: plus})
     reports.check_once({})
     reports.repeat({})
     assert [warning in message for message in caplog.messages] == [True] * bool(warning)

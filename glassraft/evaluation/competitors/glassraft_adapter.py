@@ -1,16 +1,19 @@
 """Benchmark adapters for Glassraft: one with a client per thread like the competitors, and one with a shared client."""
 
 import threading
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Sequence
 from contextlib import ExitStack
 from functools import partial
 from pathlib import Path
-from typing import Any, ClassVar, Final
+from typing import ClassVar, Final
 
 from glassraft import __version__
+from glassraft.api_types import JobActionResult
 from glassraft.client.client import JobQueue
+from glassraft.client.worker_client import WorkerClient
 from glassraft.evaluation.competitors import base
 from glassraft.evaluation.competitors.base import Client, Competitor
+from glassraft.jobqueue.commands.records import Outcome
 from glassraft.supervisor import wait_for_leader
 from glassraft.supervisor.local_cluster import LocalCluster
 from glassraft.tasks.registry import task
@@ -53,17 +56,22 @@ class _Worker:
         self._queue.close()
 
 
-class _CompletionCountingQueue(JobQueue):
-    """A queue client that counts the jobs that it completes, by releasing the semaphore `completed` once per job."""
+class _CountingWorkerClient(WorkerClient):
+    """A client that counts the outcomes that it reports, by releasing the semaphore `completed` once for each."""
 
-    def __init__(self, cluster: Path) -> None:
-        super().__init__(cluster)
-        self.completed = threading.Semaphore(0)
+    completed: threading.Semaphore
 
-    def complete_many(self, items: Iterable[Sequence[Any]], **options: Any) -> Any:
-        results = super().complete_many(items, **options)
+    def report(self, outcomes: Sequence[Outcome]) -> Sequence[JobActionResult]:
+        results = super().report(outcomes)
         self.completed.release(len(results))
         return results
+
+
+class _CompletionCountingQueue(JobQueue):
+    def __init__(self, cluster: Path) -> None:
+        super().__init__(cluster)
+        self._worker_client = _CountingWorkerClient(self._transport, self._session_client)
+        self.completed = self._worker_client.completed = threading.Semaphore(0)
 
     def close(self) -> None:
         """Do nothing, because other threads still use this client. The benchmark closes it when it ends."""

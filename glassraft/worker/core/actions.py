@@ -32,7 +32,7 @@ class Log(Action):
 
 @dataclass
 class SendClaim(Action):
-    """Call `JobQueue.take` with these arguments, and respond with `Claimed` or `ClaimFailed`."""
+    """Claim jobs as `JobQueue.take` does, and respond with `Claimed` or `ClaimFailed`."""
 
     count: int
     prefetch: int

@@ -22,7 +22,7 @@ from glassraft.tasks.exception_groups import INTERRUPTION_MESSAGE
 from glassraft.tasks.hooks import JobLifecycleHooks, start_process, stop_process
 from glassraft.worker.executors.execution import Execution
 from glassraft.worker.executors.loop_thread_pool import HungThread, LoopThreadPool
-from glassraft.worker.queue_client_interface import LOGGER
+from glassraft.worker.logger import LOGGER
 
 LOOP_CLOSE_TIMEOUT_S: Final = 1.0
 """Seconds that closing an event loop waits for it to respond, and again for its cancelled tasks to end."""

@@ -27,7 +27,7 @@ from glassraft.worker.executors.child_processes import (
 )
 from glassraft.worker.executors.execution import Execution
 from glassraft.worker.executors.sync_job_process import SyncJobProcess
-from glassraft.worker.queue_client_interface import LOGGER
+from glassraft.worker.logger import LOGGER
 from glassraft.worker.registration_check import RegistrationMismatch
 from glassraft.worker.startup_checks import check_job_processes_can_start, check_main_guard
 

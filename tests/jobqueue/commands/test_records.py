@@ -1,12 +1,10 @@
 """Tests that the records of a worker's requests have the layout that released nodes, workers and clients expect."""
 
 from typing import Any
-from unittest.mock import Mock
 
 import pytest
 
-from glassraft.client.outcome_sending import send_outcomes
-from glassraft.jobqueue.commands.records import Claim, Completion, Failure, Outcome, Release, ReleaseKind, Renewal
+from glassraft.jobqueue.commands.records import Claim, Completion, Failure, Release, ReleaseKind, Renewal
 
 JOB = "c16j00"
 CLAIM = {"worker": "w", "queues": ["q"], "count": 2, "lease_ms": 1_000}
@@ -42,19 +40,3 @@ def test_optional_fields_may_be_omitted_or_false() -> None:
 
 def test_claim_ignores_arguments_of_later_release() -> None:
     assert Claim.from_wire({**CLAIM, "chosen": [JOB], "later": 1}) == Claim("w", ["q"], 2, 1_000, chosen=[JOB])
-
-
-@pytest.mark.parametrize(
-    ("outcome", "method", "fields"),
-    [
-        (Completion(JOB, 7, 1), "complete_many", (1, ())),
-        (Failure(JOB, 7, "error"), "fail_many", ("error", "", True)),
-        (Release(JOB, 7, 1_500, "why"), "release_many", (1.5, "why", False, False)),
-        (Release(JOB, 7, kind=ReleaseKind.UNKNOWN_TASK), "release_many", (0, "", True, False)),
-        (Release(JOB, 7, kind=ReleaseKind.NEVER_STARTED), "release_many", (0, "", False, False, True)),
-    ],
-)
-def test_custom_queue_receives_documented_tuples(outcome: Outcome, method: str, fields: tuple[Any, ...]) -> None:
-    queue = Mock()
-    send_outcomes(queue, [outcome])
-    getattr(queue, method).assert_called_once_with([(JOB, 7, *fields)])
