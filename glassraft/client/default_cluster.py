@@ -4,7 +4,6 @@ An application creates its client at import, in a factory or in a lifespan, wher
 redirection therefore applies to each call, whenever the client was created.
 """
 
-import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any
@@ -12,11 +11,9 @@ from typing import Any
 from glassraft.client.addresses import ClusterLocation, default_cluster_location, hide_default_cluster, resolve_cluster
 from glassraft.client.transport import Transport
 from glassraft.embedded.clock import Clock
-from glassraft.errors import BadArgument, NoQueue
+from glassraft.errors import BadArgument
+from glassraft.queue_choice import SOURCES, find_test_transport, is_test_running, worker_queue
 from glassraft.rpc.leader_client import LeaderClient
-from glassraft.tasks.default_queue import worker_queue
-
-_test_transport: Transport | None = None
 
 
 @contextmanager
@@ -25,42 +22,13 @@ def redirect_default_cluster(transport: Transport) -> Iterator[None]:
 
     A subprocess cannot reach `transport`, so its calls are rejected.
     """
-    global _test_transport
-    previous = _test_transport
-    _test_transport = transport
+    previous = SOURCES.test_transport
+    SOURCES.test_transport = transport
     try:
         with hide_default_cluster():
             yield
     finally:
-        _test_transport = previous
-
-
-def is_default_cluster_redirected() -> bool:
-    return _test_transport is not None or is_django_test_running()
-
-
-def is_django_test_running() -> bool:
-    """Return True between Django's `setup_test_environment` and its teardown, which every test runner calls.
-
-    Production code can have every public sign of that, such as `mail.outbox` or an import of `django.test`.
-    """
-    utils = sys.modules.get("django.test.utils")
-    if utils is None:
-        return False
-    if not hasattr(utils, "_TestState") and hasattr(sys.modules.get("django.core.mail"), "outbox"):
-        raise NoQueue(
-            "this version of Django does not reveal whether its tests are running: upgrade Glassraft, or use "
-            "glassraft.testing.isolated_queue() in the tests"
-        )
-    return hasattr(getattr(utils, "_TestState", None), "saved_data")
-
-
-def _find_test_transport() -> Transport | None:
-    if _test_transport is None and is_django_test_running():
-        from glassraft.client import per_test_queue  # Imported lazily because it loads server code.
-
-        return per_test_queue.TRANSPORT
-    return _test_transport
+        SOURCES.test_transport = previous
 
 
 class DefaultClusterTransport:
@@ -78,18 +46,18 @@ class DefaultClusterTransport:
         self._location = location
         self.leader_client: LeaderClient | None = None
         """None until the lookup succeeds. Until then, the calls of different threads may go to different queues."""
-        if not is_default_cluster_redirected() and (location is not None or _is_cluster_configured()):
+        if not is_test_running() and (location is not None or _is_cluster_configured()):
             self._look_up_cluster()
 
     @property
     def target(self) -> Transport:
         """The transport that serves calls now. Raises `BadArgument` or `ConfigError` if the lookup fails."""
-        return _find_test_transport() or self.leader_client or _find_worker_transport() or self._look_up_cluster()
+        return find_test_transport() or self.leader_client or _find_worker_transport() or self._look_up_cluster()
 
     @property
     def manual_clock(self) -> Clock | None:
         """The clock of the test's queue if only the test moves it, for stalled_waits.py."""
-        return getattr(_test_transport, "manual_clock", None)
+        return getattr(SOURCES.test_transport, "manual_clock", None)
 
     def call(self, method: str, *params: Any, **options: Any) -> Any:
         target = self.target

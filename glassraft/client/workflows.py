@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING, Any, Generic, NamedTuple, TypeVar
 from glassraft.client.batches import Batch
 from glassraft.client.named_maps import NamedMap
 from glassraft.errors import BadArgument
+from glassraft.queue_choice import default_queue
 from glassraft.tasks.argument_copies import copy_job_spec, copy_plain_containers
-from glassraft.tasks.default_queue import default_queue
 from glassraft.tasks.job_handle import Job
 from glassraft.tasks.job_specs import (
     JobSpec,

@@ -12,7 +12,7 @@ from glassraft.client.client import JobQueue
 from glassraft.django.clients import glassraft_backends
 from glassraft.django.options import check_options_in_settings
 from glassraft.errors import BadArgument, GlassraftError
-from glassraft.tasks.default_queue import set_settings_queue_factory
+from glassraft.queue_choice import SOURCES
 
 
 class GlassraftConfig(AppConfig):
@@ -25,7 +25,7 @@ class GlassraftConfig(AppConfig):
     def ready(self) -> None:
         """Register the checks, and let Glassraft's own tasks submit to the cluster in the settings."""
         checks.register(check_settings, "glassraft")
-        set_settings_queue_factory(_queue_from_settings)
+        SOURCES.django_settings = _queue_from_settings
 
 
 def _queue_from_settings() -> JobQueue | None:

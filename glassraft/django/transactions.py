@@ -13,7 +13,7 @@ from glassraft.django.commit import Commit
 from glassraft.django.commit_callbacks import make_commit_callback
 from glassraft.django.json_values import to_json_value
 from glassraft.django.options import task_name
-from glassraft.tasks.default_queue import default_queue
+from glassraft.queue_choice import default_queue
 from glassraft.tasks.job_specs import build_job_spec
 from glassraft.tasks.wire_jobs import encode_job, encode_jobs
 

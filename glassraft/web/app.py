@@ -12,8 +12,8 @@ from werkzeug.wrappers import Response
 
 from glassraft.client.addresses import ClusterLocation
 from glassraft.client.client import JobQueue
-from glassraft.client.default_cluster import is_default_cluster_redirected
 from glassraft.errors import GlassraftError
+from glassraft.queue_choice import is_test_running
 from glassraft.web import security
 from glassraft.web.authentication import Authenticator, Authorize, Visitor
 from glassraft.web.data import DashboardData
@@ -116,7 +116,7 @@ class Dashboard:
             visitor.source, self.history, self._settings, visitor.name, visitor.permissions
         )
         # The sampler's thread would outlive a test, and then poll the real cluster.
-        if not (current_app.testing or is_default_cluster_redirected()):
+        if not (current_app.testing or is_test_running()):
             self.sampler.start()
         if request.method not in security.SAFE_METHODS:
             if self._settings.read_only:

@@ -5,7 +5,7 @@ import pytest
 import glassraft
 from glassraft import AsyncJobQueue, JobQueue, task
 from glassraft.client.async_bulk_operations import AsyncBatch
-from glassraft.tasks.default_queue import default_queue
+from glassraft.queue_choice import default_queue
 from glassraft.testing import drain, isolated_queue
 
 pytestmark = pytest.mark.usefixtures("tasks_as_before")

@@ -27,8 +27,8 @@ from glassraft import (
     using,
 )
 from glassraft.client import stalled_waits
+from glassraft.queue_choice import SOURCES, default_queue, use_as_worker_client
 from glassraft.tasks import hooks
-from glassraft.tasks.default_queue import configured_queue, default_queue, use_worker_client_as_fallback
 from glassraft.testing import ManualClock, assert_submitted, drain, drain_async, isolated_queue
 from tests.support.examples import find_examples
 from tests.support.scripts import ROOT
@@ -116,7 +116,7 @@ def test_async_client_reports_a_missing_cluster_only_if_its_nodes_are_read(no_cl
 # These are at module level, because a worker with an executor imports the module that defined a task.
 @task
 def submits_with_configured_client():
-    client = configured_queue()
+    client = SOURCES.configured
     client.submit("follow_up", queue="later")
     client.close()
 
@@ -420,6 +420,6 @@ def test_process_hooks_run_in_the_loop_of_each_drain(pool):
 
 def test_client_keeps_its_longer_timeout_on_the_workers_transport(no_cluster):
     transport = Mock(timeout_s=15, call=Mock(return_value={"cluster": "one"}))
-    with use_worker_client_as_fallback(Mock(_transport=transport)):
+    with use_as_worker_client(Mock(_transport=transport)):
         assert JobQueue(timeout_s=60).cluster_id() == "one"
     assert transport.call.call_args.kwargs["timeout_s"] == 60

@@ -4,8 +4,7 @@ import re
 from pathlib import Path
 from typing import Any
 
-from glassraft import JobQueue
-from glassraft.tasks import default_queue
+from glassraft import JobQueue, queue_choice
 from tests.support.scripts import ROOT
 
 
@@ -40,7 +39,7 @@ def run_examples(page: Path, directory: Path) -> dict[str, Any]:
         )  # an example above is that file
         example = re.sub(r'"(\w+\.db)"', lambda match: repr(str(directory / match[1])), example)
         exec(compile(example, page.name, "exec"), names)
-        opened |= {names.get("queue"), default_queue._configured_queue}
+        opened |= {names.get("queue"), queue_choice.SOURCES.configured}
     for queue in opened:
         if isinstance(queue, JobQueue):
             queue.close()

@@ -4,7 +4,7 @@ import asyncio
 from pathlib import Path
 
 from glassraft import AsyncJobQueue, Cancel, GiveUp, Snooze, current_job, task
-from glassraft.tasks.default_queue import default_queue
+from glassraft.queue_choice import default_queue
 
 
 @task(priority=5, max_attempts=3, backoff={"base": 0})

@@ -9,8 +9,8 @@ from contextlib import closing
 import pytest
 
 from glassraft import JobQueue, Worker, task
+from glassraft.queue_choice import default_queue
 from glassraft.rpc.leader_client import LeaderClient
-from glassraft.tasks.default_queue import default_queue
 from glassraft.worker.core import claims
 from glassraft.worker.core.attempt import Attempt
 from glassraft.worker.executors.child_processes import SPAWN_CONTEXT

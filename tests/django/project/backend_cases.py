@@ -473,7 +473,7 @@ class Settings(TestCase):
 
     @override_settings(TASKS=backend_with(CLUSTER="127.0.0.1:1"))
     def test_valid_settings_pass_and_supply_the_default_queue(self):
-        from glassraft.tasks.default_queue import default_queue
+        from glassraft.queue_choice import default_queue
 
         assert self.problems() == {}
         assert default_queue() is get_queue() is get_queue("default")
