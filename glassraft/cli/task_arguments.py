@@ -18,7 +18,7 @@ from typing import Any, Final
 
 from glassraft.errors import BadArgument
 from glassraft.jobqueue.validators import short_repr
-from glassraft.tasks.annotations import evaluate_parameters
+from glassraft.typed_values.annotations import evaluate_parameters
 from glassraft.util import text_file_decoding
 
 _SCALAR_TYPES: Final = (str, bool, int, float, type(None))

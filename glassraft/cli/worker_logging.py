@@ -4,7 +4,7 @@ import logging
 import sys
 from typing import Final
 
-from glassraft.tasks.current_job_context import JobLogFilter
+from glassraft.attempts.current_job_context import JobLogFilter
 from glassraft.util import console
 from glassraft.util.non_raising_logging import SYSLOG_INFO, SYSLOG_WARNING, add_systemd_priority_prefix
 from glassraft.util.stop_with_parent import discard_output_on_broken_pipe

@@ -12,6 +12,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, NamedTuple, ParamSpec, TypeVar, overload
 
 from glassraft.api_types import BatchDetails, BatchPage, BulkDetails
+from glassraft.attempts.current_job_context import free_worker_slot_while_waiting
 from glassraft.client import workflows
 from glassraft.client.batches import (
     Batch,
@@ -26,7 +27,6 @@ from glassraft.client.busy_backoff import skip_poll_if_busy
 from glassraft.client.stalled_waits import StallDetector
 from glassraft.client.wait_for_jobs import convert_no_quorum_to_timeout, timeout_to_seconds
 from glassraft.tasks.argument_copies import copy_plain_containers
-from glassraft.tasks.current_job_context import free_worker_slot_while_waiting
 from glassraft.tasks.job_specs import JobSpec
 from glassraft.tasks.times import Duration
 

@@ -10,11 +10,11 @@ from contextlib import ExitStack
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, ParamSpec, TypeVar, overload
 
 from glassraft.api_types import BatchDetails, BulkDetails
+from glassraft.attempts.current_job_context import free_worker_slot_while_waiting
 from glassraft.client.busy_backoff import skip_poll_if_busy
 from glassraft.client.stalled_waits import StallDetector
 from glassraft.client.wait_for_jobs import MIN_POLL_TIMEOUT_S, convert_no_quorum_to_timeout, timeout_to_seconds
 from glassraft.errors import NotFinished
-from glassraft.tasks.current_job_context import free_worker_slot_while_waiting
 from glassraft.tasks.job_handle import Job
 from glassraft.tasks.job_specs import JobSpec, build_job_spec, get_task_name, normalise_job_spec
 from glassraft.tasks.times import Duration, instant_to_ms

@@ -10,6 +10,9 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
 from glassraft.api_types import ClaimedJob
+from glassraft.attempts import invocation, process_hooks
+from glassraft.attempts.attempt_outcome import AttemptOutcome
+from glassraft.attempts.current_job_context import NullWorkerChannel, WorkerChannel
 from glassraft.client.client import JobQueue
 from glassraft.embedded.clock import ManualClock
 from glassraft.errors import BadArgument, GlassraftError, JobFailed
@@ -19,9 +22,6 @@ from glassraft.jobqueue.states import DEAD, READY, SCHEDULED
 from glassraft.jobqueue.validators import HOUR_MS, SECOND_MS
 from glassraft.jobqueue.wording import reword_stored_message
 from glassraft.rpc.xmlrpc_faults import Fault
-from glassraft.tasks import hooks, invocation
-from glassraft.tasks.attempt_outcome import AttemptOutcome
-from glassraft.tasks.current_job_context import NullWorkerChannel, WorkerChannel
 from glassraft.tasks.job_handle import Progress
 from glassraft.tasks.job_specs import JobSpec, get_declared_attempts
 from glassraft.tasks.options import encode_open_options
@@ -56,7 +56,7 @@ def run_ready(
 def _run_attempts(queue: JobQueue, *, raise_errors: bool, retry: bool) -> Iterator[tuple[str, BaseException | None]]:
     """Run ready jobs, and yield each one's ID and any failure. `raise_errors` applies to waits inside a task."""
     run_others = partial(run_ready, queue, raise_errors=raise_errors, retry=retry)
-    hooks.start_process_until_exit()
+    process_hooks.start_process_until_exit()
     while (job := _claim_next_job(queue)) is not None:
         yield job["id"], _run_attempt(queue, job, _InlineWorkerChannel(queue, job, run_others), retry)
 

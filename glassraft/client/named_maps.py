@@ -8,10 +8,10 @@ import hashlib
 from collections.abc import Iterable, Iterator, Mapping
 from typing import TYPE_CHECKING, Any, Final
 
+from glassraft.attempts.current_job_context import get_map_owner
 from glassraft.client.batches import Batch
 from glassraft.client.command_sizes import split_jobs_into_commands
 from glassraft.jobqueue.canonical_json import encode_json_without_validation
-from glassraft.tasks.current_job_context import get_map_owner
 from glassraft.tasks.job_handle import Job
 from glassraft.tasks.job_specs import normalise_job_spec
 from glassraft.tasks.typed_calls import encode_job_arguments

@@ -10,14 +10,14 @@ from typing import Any, Final
 from django.tasks import TaskContext, TaskResult, TaskResultStatus, signals, task_backends
 from django.utils import timezone
 
+from glassraft.attempts.current_job_context import current_job, get_claimed_job, get_queue_of_job
+from glassraft.attempts.hook_failures import HookFailure
 from glassraft.django import results
 from glassraft.django.json_values import to_json_value
 from glassraft.django.retry_prediction import will_run_again
 from glassraft.errors import BadArgument, GlassraftError
 from glassraft.jobqueue.validators import DEFAULT_COMMAND_SIZE_LIMITS, SizeLimits, check_payload_size, encode_payload
-from glassraft.tasks.current_job_context import current_job, get_claimed_job, get_queue_of_job
 from glassraft.tasks.exception_groups import find_decisive_error
-from glassraft.tasks.hook_failures import HookFailure
 from glassraft.tasks.outcomes import Cancel, GiveUp, Snooze
 from glassraft.tasks.registry import TASKS
 

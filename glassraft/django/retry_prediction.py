@@ -5,13 +5,13 @@ from asyncio import CancelledError
 from collections.abc import Mapping
 from typing import Any
 
+from glassraft.attempts.attempt_outcome import AttemptOutcome
+from glassraft.attempts.current_job_context import CurrentJob, get_claimed_job, get_queue_of_job
+from glassraft.attempts.hook_failures import HookFailure
+from glassraft.attempts.invocation import may_retry_after_timeout
 from glassraft.errors import GlassraftError
 from glassraft.jobqueue.ids import parse_job_id
 from glassraft.jobqueue.machine.jobs import backoff
-from glassraft.tasks.attempt_outcome import AttemptOutcome
-from glassraft.tasks.current_job_context import CurrentJob, get_claimed_job, get_queue_of_job
-from glassraft.tasks.hook_failures import HookFailure
-from glassraft.tasks.invocation import may_retry_after_timeout
 from glassraft.tasks.outcomes import Cancel, JobTimedOut, Snooze
 from glassraft.tasks.registry import TASKS
 

@@ -8,8 +8,8 @@ from datetime import timedelta
 
 from glassraft.errors import BadArgument
 from glassraft.jobqueue.validators import DAY_MS, MAX_DURATION_MS
-from glassraft.tasks.real_numbers import to_builtin_number
 from glassraft.tasks.times import Duration, duration_to_ms
+from glassraft.util.real_numbers import to_builtin_number
 
 
 class Snooze(Exception):

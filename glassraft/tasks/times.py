@@ -12,7 +12,7 @@ from glassraft.jobqueue.time_parsing import (
     reject_epoch_milliseconds,
     reject_yyyymmdd_integer,
 )
-from glassraft.tasks.real_numbers import to_builtin_number
+from glassraft.util.real_numbers import to_builtin_number
 
 Duration: TypeAlias = float | str | timedelta
 """A duration: seconds, a string such as `"10m"` or `"1h30m"`, or a `timedelta`."""

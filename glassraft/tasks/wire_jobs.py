@@ -29,7 +29,7 @@ from glassraft.tasks.job_specs import (
     normalise_job_spec,
 )
 from glassraft.tasks.times import duration_to_ms, seconds_to_ms, time_option_to_ms
-from glassraft.tasks.tracing import get_trace_context
+from glassraft.tasks.trace_context import get_trace_context
 from glassraft.tasks.typed_calls import (
     TASKS_BY_NAME,
     encode_handler_arguments,

@@ -13,7 +13,7 @@ import glassraft
 def preload_modules() -> None:
     """Load the public API, and the modules that a task or a hook in this process may need later."""
     import_module("glassraft.auth.credentials")
-    import_module("glassraft.tasks.shared_event_loop")
+    import_module("glassraft.attempts.shared_event_loop")
     for name in set(glassraft.__all__) - {"BadBackup"}:
         getattr(glassraft, name)
     with suppress(ImportError):  # Only backups need sqlite3, which a worker's Python may lack.

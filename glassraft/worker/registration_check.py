@@ -8,8 +8,8 @@ from collections import Counter
 from collections.abc import Iterable, Mapping
 from typing import Any
 
+from glassraft.attempts.hooks import describe_hooks
 from glassraft.errors import BadArgument
-from glassraft.tasks.hooks import describe_hooks
 from glassraft.tasks.registry import TASKS, Task
 from glassraft.worker.function_description import FunctionDescription, describe_function
 

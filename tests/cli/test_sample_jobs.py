@@ -12,7 +12,7 @@ import pytest
 
 import jobs
 from glassraft import GiveUp, JobQueue
-from glassraft.tasks.current_job_context import NullWorkerChannel, use_as_current_job
+from glassraft.attempts.current_job_context import NullWorkerChannel, use_as_current_job
 from glassraft.tasks.registry import TASKS
 
 

@@ -26,9 +26,9 @@ from glassraft import (
     task,
     using,
 )
+from glassraft.attempts import process_hooks
 from glassraft.client import stalled_waits
 from glassraft.queue_choice import SOURCES, default_queue, use_as_worker_client
-from glassraft.tasks import hooks
 from glassraft.testing import ManualClock, assert_submitted, drain, drain_async, isolated_queue
 from tests.support.examples import find_examples
 from tests.support.scripts import ROOT
@@ -392,7 +392,7 @@ def pool():
     on_process_start(open_pool)
     on_process_stop(close_pool)
     yield loops
-    hooks._stop_use_until_exit()
+    process_hooks._stop_use_until_exit()
     remove_hook(open_pool)
     remove_hook(close_pool)
 

@@ -10,6 +10,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from glassraft import Cancel, JobQueue, Snooze, task
+from glassraft.attempts.invocation import run_task
 from glassraft.client.job_claim_api import WorkerApiMixin
 from glassraft.client.worker_client import WorkerClient
 from glassraft.jobqueue.commands import commands
@@ -22,7 +23,6 @@ from glassraft.jobqueue.validators import (
     TooLarge,
     encode_payload,
 )
-from glassraft.tasks.invocation import run_task
 
 HUGE = 1_000_000
 

@@ -8,9 +8,9 @@ from types import SimpleNamespace
 import pytest
 
 from glassraft import AsyncJobQueue, Fault, JobQueue, PartlySubmitted, current_job, map, task
+from glassraft.attempts.current_job_context import use_as_current_job
 from glassraft.client import command_sizes
 from glassraft.jobqueue.machine.workflows import job_batches
-from glassraft.tasks.current_job_context import use_as_current_job
 from glassraft.testing import ManualClock, drain, isolated_queue
 
 DAY_S = 86_400

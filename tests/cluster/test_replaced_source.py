@@ -50,7 +50,7 @@ UNLOADED_BY_PROGRAM = {
     # A new job process on Windows loads this.
     "worker": {*ON_REQUEST - {"glassraft.client.backup"}, "glassraft.worker.executors.windows_job_object"},
     # The dashboard runs no task.
-    "dashboard": {*ON_REQUEST, "glassraft.tasks.shared_event_loop"},
+    "dashboard": {*ON_REQUEST, "glassraft.attempts.shared_event_loop"},
 }
 
 

@@ -2,9 +2,9 @@
 
 import pytest
 
+from glassraft.attempts.current_job_context import NULL_WORKER_CHANNEL, CurrentJob
 from glassraft.django.retry_prediction import will_run_again
 from glassraft.embedded.clock import ManualClock
-from glassraft.tasks.current_job_context import NULL_WORKER_CHANNEL, CurrentJob
 from glassraft.tasks.outcomes import Snooze
 from glassraft.testing import isolated_queue
 

@@ -8,7 +8,7 @@ from contextlib import closing, contextmanager
 import pytest
 
 from glassraft import JobQueue, current_job, task, using
-from glassraft.tasks.current_job_context import use_as_current_job
+from glassraft.attempts.current_job_context import use_as_current_job
 from glassraft.tasks.registry import TASKS
 from glassraft.testing import ManualClock, drain
 from tests.support.examples import read_section, run_examples

@@ -19,8 +19,8 @@ import pytest
 
 import jobs
 from glassraft import CurrentJob, Fault, GiveUp, JobQueue, Snooze, chain, current_job, group, task
+from glassraft.attempts.current_job_context import use_as_current_job
 from glassraft.cli import main, options
-from glassraft.tasks.current_job_context import use_as_current_job
 from glassraft.testing import ManualClock, drain, isolated_queue
 from tests.package.manual_page import ManualPage
 from tests.support.examples import read_section

@@ -10,7 +10,7 @@ import time
 from pathlib import Path
 from typing import Any
 
-from glassraft.tasks.current_job_context import current_job
+from glassraft.attempts.current_job_context import current_job
 from glassraft.tasks.outcomes import Cancel, GiveUp, Snooze
 from glassraft.tasks.registry import task
 

@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 from glassraft import BadArgument, JobFailed, JobQueue, task, using
-from glassraft.tasks import TASKS
+from glassraft.tasks.registry import TASKS
 
 pytestmark = pytest.mark.usefixtures("tasks_as_before")
 

@@ -7,8 +7,8 @@ from unittest.mock import MagicMock, Mock
 import pytest
 
 from glassraft import JobQueue, NoJob, current_job, task, using
-from glassraft.tasks.current_job_context import use_as_current_job
-from glassraft.tasks.invocation import run_task_async
+from glassraft.attempts.current_job_context import use_as_current_job
+from glassraft.attempts.invocation import run_task_async
 
 pytestmark = pytest.mark.usefixtures("tasks_as_before")
 

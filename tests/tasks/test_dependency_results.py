@@ -6,9 +6,9 @@ from unittest.mock import MagicMock, Mock
 import pytest
 
 from glassraft import JobQueue
+from glassraft.attempts.dependency_results import fetch_dependency_results
 from glassraft.embedded.clock import ManualClock
 from glassraft.errors import NotFinished, ResultsGone
-from glassraft.tasks.dependency_results import fetch_dependency_results
 
 DAY_S = 86_400
 

@@ -6,9 +6,9 @@ from contextlib import AsyncExitStack
 import pytest
 
 from glassraft import Cancel, GiveUp, JobQueue, Snooze, task
-from glassraft.tasks.exception_groups import INTERRUPTION_MESSAGE
-from glassraft.tasks.hooks import NO_HOOKS, JobLifecycleHooks
-from glassraft.tasks.invocation import run_task, run_task_async
+from glassraft.attempts.hooks import NO_HOOKS, JobLifecycleHooks
+from glassraft.attempts.invocation import run_task, run_task_async
+from glassraft.attempts.repeated_cancellation import INTERRUPTION_MESSAGE
 from glassraft.tasks.registry import TASKS
 from glassraft.testing import ManualClock, drain
 

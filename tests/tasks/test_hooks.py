@@ -37,11 +37,12 @@ from glassraft import (
     remove_hook,
     task,
 )
+from glassraft.attempts import hooks, invocation, process_hooks, tracing
+from glassraft.attempts.attempt_outcome import AttemptOutcome
+from glassraft.attempts.hooks import JobLifecycleHooks
+from glassraft.attempts.shared_event_loop import BlockingAwaiter
 from glassraft.jobqueue.validators import MAX_ERROR_BYTES
-from glassraft.tasks import hooks, invocation, registry, tracing
-from glassraft.tasks.attempt_outcome import AttemptOutcome
-from glassraft.tasks.hooks import JobLifecycleHooks
-from glassraft.tasks.shared_event_loop import BlockingAwaiter
+from glassraft.tasks import registry
 from glassraft.testing import drain
 from tests.support.forks import run_in_fork
 from tests.support.scripts import run_script
@@ -366,11 +367,11 @@ def test_process_hooks_run_once_for_two_workers_in_one_process(make_hook: Any) -
     on_process_start(make_hook(lambda: seen.append("start")))
     on_process_stop(make_hook(lambda: seen.append("stop")))
     on_process_stop(make_hook(fail))
-    hooks.start_process(make_hook(lambda: seen.append("first")))
-    hooks.start_process(make_hook(lambda: seen.append("second")))
-    hooks.stop_process()
+    process_hooks.start_process(make_hook(lambda: seen.append("first")))
+    process_hooks.start_process(make_hook(lambda: seen.append("second")))
+    process_hooks.stop_process()
     assert seen == ["first", "start", "second"]
-    hooks.stop_process()
+    process_hooks.stop_process()
     assert seen[3:] == ["stop"]
 
 

@@ -10,8 +10,8 @@ from typing import Any
 import pytest
 
 from glassraft import task
-from glassraft.tasks.attempt_outcome import AttemptOutcome
-from glassraft.tasks.invocation import ensure_picklable
+from glassraft.attempts.attempt_outcome import AttemptOutcome
+from glassraft.attempts.invocation import ensure_picklable
 from glassraft.tasks.wire_jobs import encode_job
 
 pytestmark = pytest.mark.usefixtures("tasks_as_before")

@@ -16,6 +16,7 @@ from glassraft.cli.task_arguments import parse_task_arguments
 from glassraft.cli.task_modules import load_tasks
 from glassraft.errors import BadArgument
 from glassraft.tasks import registry
+from glassraft.worker.required_modules import modules_of
 
 ImportSource = Callable[[str], ModuleType]
 
@@ -44,7 +45,7 @@ def test_child_processes_import_task_modules_in_given_order(import_source: Impor
     (tmp_path / "a_shop.py").write_text("from glassraft import task\n@task\ndef order(): pass")
     (tmp_path / "set_up.py").write_text("import a_shop")
     load_tasks(Namespace(tasks=[str(tmp_path / "set_up.py")]))
-    assert registry.modules_of([registry.TASKS["order"]]) == ["set_up", "a_shop"]
+    assert modules_of([registry.TASKS["order"]]) == ["set_up", "a_shop"]
 
 
 DUPLICATE_NAME_CASES = {
@@ -150,7 +151,7 @@ def test_bound_method_task_holds_its_name_until_object_is_collected() -> None:
 def test_child_processes_import_module_that_registered_task(import_source: ImportSource) -> None:
     """The module of the decorator that created the function is not enough."""
     module = import_source("from tests.tasks.factories import logged\n@task(name='a')\n@logged\ndef a(): ...\n")
-    assert registry.modules_of([module.a]) == [module.__name__, "tests.tasks.factories"]
+    assert modules_of([module.a]) == [module.__name__, "tests.tasks.factories"]
 
 
 def test_task_accepts_keyword_argument_named_self() -> None:

@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any
 
-from glassraft.tasks.current_job_context import CurrentJob, current_job
+from glassraft.attempts.current_job_context import CurrentJob, current_job
 from glassraft.tasks.registry import task
 
 

@@ -5,7 +5,7 @@ import queue
 from contextlib import closing
 from unittest.mock import Mock
 
-from glassraft.tasks.exception_groups import INTERRUPTION_MESSAGE
+from glassraft.attempts.repeated_cancellation import INTERRUPTION_MESSAGE
 from glassraft.worker.executors import event_loop
 
 

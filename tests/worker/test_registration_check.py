@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from glassraft import JobQueue, Worker, before_job, remove_hook
-from glassraft.tasks.hooks import describe_hooks
+from glassraft.attempts.hooks import describe_hooks
 from glassraft.worker.registration_check import describe_functions, find_mismatch
 from tests.support.missing_packages import require_packages
 from tests.support.scripts import run_script

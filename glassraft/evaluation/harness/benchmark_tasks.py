@@ -14,9 +14,9 @@ import time
 from collections.abc import Iterator
 from pathlib import Path
 
+from glassraft.attempts.current_job_context import current_job
 from glassraft.cli import main
 from glassraft.evaluation.harness.execution_log import Execution, append_execution
-from glassraft.tasks.current_job_context import current_job
 from glassraft.tasks.registry import task
 
 RECORD_SIDE_EFFECT_TASK_NAME = "evaluation.record"

@@ -192,7 +192,7 @@ class Release(Outcome):
     reason: str = ""
     kind: ReleaseKind = ReleaseKind.ORDINARY
     pending_calls: Sequence[int] = ()
-    """Fingerprints of the follow-up jobs that the job must request again (tasks/pending_calls.py)."""
+    """Fingerprints of the follow-up jobs that the job must request again (attempts/pending_calls.py)."""
 
     @classmethod
     def from_wire(cls, item: Sequence[Any]) -> Self:

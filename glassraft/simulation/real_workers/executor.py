@@ -8,9 +8,9 @@ from dataclasses import dataclass
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
+from glassraft.attempts.attempt_outcome import AttemptOutcome
 from glassraft.simulation.checks.raft_invariants import PropertyViolation
 from glassraft.simulation.real_workers.workload import Behaviour
-from glassraft.tasks.attempt_outcome import AttemptOutcome
 from glassraft.worker.core import actions, events
 from glassraft.worker.core.actions import Signal
 from glassraft.worker.core.attempt import AbortReason, Attempt

@@ -5,7 +5,7 @@ from dataclasses import dataclass, field
 from enum import StrEnum
 from typing import Any, Final, NamedTuple
 
-from glassraft.tasks.attempt_outcome import AttemptOutcome
+from glassraft.attempts.attempt_outcome import AttemptOutcome
 
 LEASE_S: Final = 30.0
 SHUTDOWN_GRACE_PERIOD_S: Final = 25.0

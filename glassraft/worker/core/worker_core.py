@@ -6,7 +6,7 @@ from enum import IntEnum, auto
 from random import Random
 from typing import Any, Final
 
-from glassraft.tasks.attempt_outcome import AttemptOutcome
+from glassraft.attempts.attempt_outcome import AttemptOutcome
 from glassraft.worker.core import claims, events
 from glassraft.worker.core.actions import INFO, WARNING, Action, AnswerStart, Poll, SendSignal, Signal, Step
 from glassraft.worker.core.attempt import AbortReason, Attempt, ReleaseReason, State, Trigger

@@ -15,11 +15,12 @@ from contextlib import suppress
 from typing import Any, Final
 
 import glassraft
-from glassraft.tasks import invocation
-from glassraft.tasks.attempt_outcome import AttemptOutcome
-from glassraft.tasks.current_job_context import WorkerChannel
-from glassraft.tasks.exception_groups import INTERRUPTION_MESSAGE
-from glassraft.tasks.hooks import JobLifecycleHooks, start_process, stop_process
+from glassraft.attempts import invocation
+from glassraft.attempts.attempt_outcome import AttemptOutcome
+from glassraft.attempts.current_job_context import WorkerChannel
+from glassraft.attempts.hooks import JobLifecycleHooks
+from glassraft.attempts.process_hooks import start_process, stop_process
+from glassraft.attempts.repeated_cancellation import INTERRUPTION_MESSAGE
 from glassraft.worker.executors.execution import Execution
 from glassraft.worker.executors.loop_thread_pool import HungThread, LoopThreadPool
 from glassraft.worker.logger import LOGGER
@@ -96,7 +97,7 @@ class EventLoopThread:
     # Called in the loop's thread
 
     def _run_loop(self) -> None:
-        from glassraft.tasks.shared_event_loop import run_despite_exits  # Importing it registers exit handlers.
+        from glassraft.attempts.shared_event_loop import run_despite_exits  # Importing it registers exit handlers.
 
         with asyncio.Runner(loop_factory=lambda: self._loop):  # leaving the block cancels tasks and closes the loop
             run_despite_exits(self._loop)

@@ -7,7 +7,7 @@ import threading
 import time
 from queue import Empty, SimpleQueue
 
-from glassraft.tasks.attempt_outcome import AttemptOutcome
+from glassraft.attempts.attempt_outcome import AttemptOutcome
 from glassraft.util.available_cpus import count_available_cpus
 from glassraft.worker.core.events import ProcessFailed, ProcessReady, ProcessRestarting, ProcessRetired
 from glassraft.worker.core.settings import PoolKind, PoolSettings, ProcessId

@@ -8,8 +8,8 @@ event loop and can be cancelled.
 import threading
 from typing import TYPE_CHECKING
 
-from glassraft.tasks import hooks, invocation
-from glassraft.tasks.attempt_outcome import AttemptOutcome
+from glassraft.attempts import invocation, process_hooks
+from glassraft.attempts.attempt_outcome import AttemptOutcome
 from glassraft.worker.core.settings import ProcessId
 from glassraft.worker.executors.base import (
     ABORTED_BEFORE_START_OUTCOME,
@@ -53,7 +53,7 @@ class ThreadRunner:
             self._loop = EventLoopThread(self._setup.hooks, self._on_async_job_finished, self._on_loop_blocked)
             self._loop.start(self._setup.initializer)
         else:
-            hooks.start_process(self._setup.initializer)
+            process_hooks.start_process(self._setup.initializer)
 
     def start_process(self, process_id: ProcessId, report: EventCallback) -> None:
         raise AssertionError("the thread executor has no process pools")
@@ -72,7 +72,7 @@ class ThreadRunner:
         if self._loop is not None:
             self._loop.close()
         else:
-            hooks.stop_process()
+            process_hooks.stop_process()
 
     def _run_sync_job_thread(self) -> None:
         while (attempt := self._threads.wait_for_queued_attempt()) is not None:

@@ -2,9 +2,9 @@
 
 import pytest
 
+from glassraft.attempts.attempt_outcome import AttemptOutcome
 from glassraft.errors import BadArgument, NoQuorum
 from glassraft.rpc.xmlrpc_faults import Fault
-from glassraft.tasks.attempt_outcome import AttemptOutcome
 from glassraft.worker.core import actions, events, outbox
 from tests.support.stepped_worker import FAILURE, OK, ONE_ATTEMPT, PLAIN, PREFETCHED, STALE, SUCCESS, SteppedWorker
 

@@ -16,7 +16,7 @@ from contextlib import closing, suppress
 from contextvars import Context, ContextVar, copy_context
 from typing import Any, Final
 
-from glassraft.tasks import hooks
+from glassraft.attempts import process_hooks
 from glassraft.util.at_fork import init_now_and_after_fork
 
 _is_loop_blocked_var: Final = ContextVar("the shared event loop is waiting for this code", default=False)
@@ -197,7 +197,7 @@ async def _cancel_other_tasks() -> None:
 
 SHARED_LOOP: Final = SharedEventLoop()
 atexit.register(SHARED_LOOP.close)
-atexit.register(hooks.stop_at_exit)  # This runs first, because async stop hooks need the loop.
+atexit.register(process_hooks.stop_at_exit)  # This runs first, because async stop hooks need the loop.
 
 
 class BlockingAwaiter:

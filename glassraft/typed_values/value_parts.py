@@ -18,8 +18,8 @@ from uuid import UUID
 from pydantic import BaseModel, RootModel
 from pydantic_core import from_json, to_json
 
-from glassraft.tasks.annotation_schema import AnnotationSchema
-from glassraft.tasks.model_marks import DEFAULTS_KEY, UNSET_KEY
+from glassraft.typed_values.annotation_schema import AnnotationSchema
+from glassraft.typed_values.model_marks import DEFAULTS_KEY, UNSET_KEY
 
 JSON_SCALAR_TYPES: Final[frozenset[type]] = frozenset((str, int, float, bool, type(None)))
 

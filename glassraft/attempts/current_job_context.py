@@ -13,16 +13,16 @@ from contextvars import ContextVar
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Final, ParamSpec, Protocol, TypeVar, overload
 
+from glassraft.attempts.dependency_results import fetch_dependency_results
 from glassraft.errors import BadArgument, NoJob
 from glassraft.jobqueue.validators import MAX_PROGRESS_NOTE_LENGTH
 from glassraft.queue_choice import queue_of_job, use_as_worker_client
 from glassraft.tasks.argument_copies import copy_job_spec
-from glassraft.tasks.dependency_results import fetch_dependency_results
 from glassraft.tasks.job_handle import Progress
 from glassraft.tasks.job_specs import build_job_spec
-from glassraft.tasks.real_numbers import to_builtin_number
-from glassraft.tasks.tracing import get_trace_context
+from glassraft.tasks.trace_context import get_trace_context
 from glassraft.util.at_fork import init_now_and_after_fork
+from glassraft.util.real_numbers import to_builtin_number
 
 if TYPE_CHECKING:
     from glassraft.client.client import JobQueue

@@ -12,13 +12,14 @@ from functools import partial
 from types import TracebackType
 from typing import TYPE_CHECKING, Any, Final
 
-from glassraft.tasks.current_job_context import CurrentJob
-from glassraft.tasks.hook_failures import HookFailure
-from glassraft.tasks.hooks import LOGGER, NO_HOOKS, JobLifecycleHooks, has_registered_hooks, name_of, registered_hooks
+from glassraft.attempts.current_job_context import CurrentJob
+from glassraft.attempts.hook_failures import HookFailure
+from glassraft.attempts.hooks import NO_HOOKS, JobLifecycleHooks, has_registered_hooks, name_of, registered_hooks
+from glassraft.attempts.process_hooks import LOGGER
 from glassraft.tasks.outcomes import Cancel, Snooze
 
 if TYPE_CHECKING:
-    from glassraft.tasks.shared_event_loop import BlockingAwaiter
+    from glassraft.attempts.shared_event_loop import BlockingAwaiter
 
 HOOK_FAILURE_LISTENERS: Final[dict[str, Callable[[CurrentJob, BaseException, HookFailure], object]]] = {}
 """By task name, the functions that send Django's signals if a hook ends an attempt, which the task cannot notice."""
@@ -161,7 +162,7 @@ class HookContext:
         if self._is_async:
             return await value
         if self._awaiter is None:
-            from glassraft.tasks.shared_event_loop import BlockingAwaiter
+            from glassraft.attempts.shared_event_loop import BlockingAwaiter
 
             self._awaiter = BlockingAwaiter()
         return self._awaiter.wait_for(value)

@@ -11,9 +11,7 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
 from typing import Any
 
-from glassraft.tasks.callables import iter_layers
-from glassraft.tasks.outcomes import Cancel, GiveUp, Snooze
-from glassraft.util.signatures import get_signature
+from glassraft.util.signatures import get_signature, iter_layers
 
 
 class AnnotationScope:
@@ -110,18 +108,19 @@ def _expand_aliases(annotation: Any, type_arguments: Mapping[Any, Any]) -> Any:
     return annotation
 
 
-def stored_result_type(annotation: Any) -> Any:
+def stored_result_type(annotation: Any, outcomes: tuple[type, ...]) -> Any:
     """Return the type of the results that jobs store, given the task's evaluated return annotation.
 
-    An awaitable is awaited first, and `Snooze`, `Cancel` and `GiveUp` end the attempt without a result.
+    An awaitable is awaited first, and the `outcomes`, such as `Snooze`, end the attempt without a result.
     """
     origin, members = typing.get_origin(annotation), typing.get_args(annotation)
     if origin in (collections.abc.Awaitable, collections.abc.Coroutine) and members:
-        return stored_result_type(members[-1])
+        return stored_result_type(members[-1], outcomes)
     if origin not in (typing.Union, types.UnionType):
         members = (annotation,)
-    members = tuple(_convert_alias(stored_result_type, each) if _find_alias(each) else each for each in members)
-    stored = [each for each in members if each not in (Snooze, Cancel, GiveUp, typing.NoReturn, typing.Never)]
+    convert = functools.partial(stored_result_type, outcomes=outcomes)
+    members = tuple(_convert_alias(convert, each) if _find_alias(each) else each for each in members)
+    stored = [each for each in members if each not in (*outcomes, typing.NoReturn, typing.Never)]
     return functools.reduce(operator.or_, stored) if stored else None
 
 

@@ -16,10 +16,10 @@ from typing import Any, Final
 
 from pydantic_core import to_jsonable_python
 
-from glassraft.tasks.annotation_schema import AnnotationSchema
-from glassraft.tasks.model_marks import DEFAULTS_KEY, UNSET_KEY
-from glassraft.tasks.unset_fields import check_listed_fields_are_unedited
-from glassraft.tasks.value_parts import ValueChanged, get_class, walk
+from glassraft.typed_values.annotation_schema import AnnotationSchema
+from glassraft.typed_values.model_marks import DEFAULTS_KEY, UNSET_KEY
+from glassraft.typed_values.unset_fields import check_listed_fields_are_unedited
+from glassraft.typed_values.value_parts import ValueChanged, get_class, walk
 from glassraft.util.multi_value_mappings import reject_lost_values
 
 BASE64_REMEDY: Final = "for raw data, use base64.b64encode(data).decode()"

@@ -13,9 +13,9 @@ from pydantic import BaseModel
 from pydantic.fields import FieldInfo
 from pydantic_core import to_json
 
-from glassraft.tasks.annotation_schema import AnnotationSchema
-from glassraft.tasks.model_marks import DEFAULTS_KEY, UNSET_KEY
-from glassraft.tasks.value_parts import (
+from glassraft.typed_values.annotation_schema import AnnotationSchema
+from glassraft.typed_values.model_marks import DEFAULTS_KEY, UNSET_KEY
+from glassraft.typed_values.value_parts import (
     JSON_SCALAR_TYPES,
     ValueChanged,
     find_field_name,

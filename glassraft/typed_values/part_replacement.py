@@ -17,8 +17,8 @@ from typing import Any, Final
 from pydantic import BaseModel
 from pydantic.dataclasses import is_pydantic_dataclass
 
-from glassraft.tasks.real_numbers import to_builtin_number
-from glassraft.tasks.value_parts import JSON_SCALAR_TYPES, get_fields
+from glassraft.typed_values.value_parts import JSON_SCALAR_TYPES, get_fields
+from glassraft.util.real_numbers import to_builtin_number
 
 _ITERABLE_SCALARS: Final = (str, bytes, UserString, Enum, BaseModel, IPv4Network, IPv6Network)
 """The iterable classes that are not collections of numbers."""

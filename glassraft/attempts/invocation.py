@@ -17,22 +17,21 @@ from contextvars import copy_context
 from types import TracebackType
 from typing import Any, Final
 
+from glassraft.attempts import current_job_context, django_connections, tracing
+from glassraft.attempts.attempt_outcome import TOO_LATE_OUTCOME, AttemptOutcome
+from glassraft.attempts.current_job_context import NULL_WORKER_CHANNEL, CurrentJob, WorkerChannel
+from glassraft.attempts.hook_context import HookContext
+from glassraft.attempts.hook_failures import HookFailure
+from glassraft.attempts.hooks import NO_HOOKS, JobLifecycleHooks
+from glassraft.attempts.pending_calls import LOST_CALLS_MESSAGE, has_lost_calls, list_pending_calls
+from glassraft.attempts.process_hooks import has_awaited_process_hook
+from glassraft.attempts.repeated_cancellation import await_despite_repeated_cancellation
 from glassraft.errors import BadArgument
 from glassraft.jobqueue.validators import MAX_ERROR_BYTES, MAX_TRACEBACK_BYTES, TooLarge, encode_payload
-from glassraft.tasks import current_job_context, django_connections, exception_groups, tracing
-from glassraft.tasks.attempt_outcome import TOO_LATE_OUTCOME, AttemptOutcome
-from glassraft.tasks.current_job_context import NULL_WORKER_CHANNEL, CurrentJob, WorkerChannel
-from glassraft.tasks.exception_groups import (
-    await_despite_repeated_cancellation,
-    find_decisive_error,
-    unwrap_snooze_or_cancel,
-)
-from glassraft.tasks.hook_context import HookContext
-from glassraft.tasks.hook_failures import HookFailure
-from glassraft.tasks.hooks import NO_HOOKS, JobLifecycleHooks, has_awaited_process_hook
+from glassraft.tasks import exception_groups
+from glassraft.tasks.exception_groups import find_decisive_error, unwrap_snooze_or_cancel
 from glassraft.tasks.job_specs import JobSpec
 from glassraft.tasks.outcomes import Cancel, GiveUp, JobTimedOut, Snooze
-from glassraft.tasks.pending_calls import LOST_CALLS_MESSAGE, has_lost_calls, list_pending_calls
 from glassraft.tasks.registry import TASKS, Task
 from glassraft.tasks.typed_calls import suggest_typed_task
 from glassraft.tasks.wire_jobs import WireJob, encode_job
@@ -44,8 +43,9 @@ _CALLING_MODULES: Final = (
     __name__,
     django_connections.__name__,
     exception_groups.__name__,
+    await_despite_repeated_cancellation.__module__,
     HookContext.__module__,
-    "glassraft.tasks.shared_event_loop",
+    "glassraft.attempts.shared_event_loop",
 )
 
 
@@ -215,7 +215,7 @@ def _unknown_task_outcome(job: Mapping[str, Any]) -> AttemptOutcome:
 
 def _wait_for(awaitable: Awaitable[Any], is_inline: bool, *, in_own_loop: bool) -> Any:
     """Block until a task's awaitable is done in a new event loop or the process's, and return its result."""
-    from glassraft.tasks.shared_event_loop import BlockingAwaiter
+    from glassraft.attempts.shared_event_loop import BlockingAwaiter
 
     async def run() -> Any:
         with _exit_forked_children():

@@ -8,10 +8,10 @@ import zlib
 from collections import Counter
 from typing import Final
 
+from glassraft.attempts.current_job_context import CurrentJob, get_claimed_job, get_follow_up_jobs
 from glassraft.errors import BadArgument
 from glassraft.jobqueue.canonical_json import canonical
 from glassraft.jobqueue.commands.records import MAX_PENDING_CALLS
-from glassraft.tasks.current_job_context import CurrentJob, get_claimed_job, get_follow_up_jobs
 from glassraft.tasks.job_specs import normalise_job_spec
 from glassraft.tasks.typed_calls import encode_job_arguments
 

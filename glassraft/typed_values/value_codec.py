@@ -20,9 +20,9 @@ from pydantic_core import ErrorDetails, PydanticSerializationError, to_json
 
 from glassraft.errors import BadArgument
 from glassraft.jobqueue.canonical_json import encode_in_order
-from glassraft.tasks.annotation_schema import AnnotationSchema, ExtraKeyRule
-from glassraft.tasks.annotations import contains_generator
-from glassraft.tasks.part_replacement import (
+from glassraft.typed_values.annotation_schema import AnnotationSchema, ExtraKeyRule
+from glassraft.typed_values.annotations import contains_generator
+from glassraft.typed_values.part_replacement import (
     ReadItems,
     can_be_read_only_once,
     keep_items_as_lists,
@@ -32,9 +32,14 @@ from glassraft.tasks.part_replacement import (
     replace_parts,
     rewind_iterators,
 )
-from glassraft.tasks.unset_fields import mark_unset_fields, restore_unset_fields, set_defaults_aside
-from glassraft.tasks.value_changes import BASE64_REMEDY, check_nothing_lost, check_same_union_members, check_unchanged
-from glassraft.tasks.value_parts import JSON_SCALAR_TYPES, ValueChanged, remove_marks, walk
+from glassraft.typed_values.unset_fields import mark_unset_fields, restore_unset_fields, set_defaults_aside
+from glassraft.typed_values.value_changes import (
+    BASE64_REMEDY,
+    check_nothing_lost,
+    check_same_union_members,
+    check_unchanged,
+)
+from glassraft.typed_values.value_parts import JSON_SCALAR_TYPES, ValueChanged, remove_marks, walk
 from glassraft.util.multi_value_mappings import to_plain_dict
 
 MAX_REPORTED_ERRORS: Final = 3

@@ -21,7 +21,7 @@ from contextvars import ContextVar
 from importlib import import_module
 from typing import Any, Final
 
-from glassraft.tasks.django_setup import is_django_set_up
+from glassraft.attempts.django_setup import is_django_set_up
 
 LOGGER: Final = logging.getLogger("glassraft.worker")
 _WITHOUT_DJANGO: Final = nullcontext()
