@@ -73,11 +73,6 @@ class HealthMonitor:
         if status is not None and status["repair"] != _repair_status(replica, node):
             self._next_check_at = 0.0
 
-    def reset(self) -> None:
-        """Discard all health information. This is called when the node is not the leader."""
-        self.nodes, self.warnings, self._next_check_at = {}, (), 0.0
-        self._leader_since = None
-
     def leadership_duration_s(self, now: float) -> float:
         """Return the seconds for which this node has been the leader, or 0 if it is not the leader."""
         return 0.0 if self._leader_since is None else now - self._leader_since
@@ -92,7 +87,7 @@ def _node_statuses(replica: "Replica", now: float) -> Mapping[str, Mapping[str, 
     own_status = PeerStatus(machine.capabilities.version, low_disk_reason)
     nodes: dict[str, Mapping[str, Any]] = {}
     for node in sorted(replica.server.members):
-        status = own_status if node == own_id else replica.peer_statuses.get(node, now)
+        status = own_status if node == own_id else replica.as_leader().peer_statuses.get(node, now)
         nodes[str(node)] = {
             "machine": status.machine_version if status else 0,
             "shortage": status.low_disk_reason if status else "",
@@ -198,7 +193,9 @@ def _snapshot_warnings(replica: "Replica") -> Iterator[HealthWarning]:
 
 def _missing_time_zone_warnings(replica: "Replica") -> Iterator[HealthWarning]:
     by_zone: dict[str, list[str]] = {}
-    for name, zone in replica.scheduler.schedules_missing_time_zone(replica.queue.machine, replica.now_ms()):
+    for name, zone in replica.as_leader().scheduler.schedules_missing_time_zone(
+        replica.queue.machine, replica.now_ms()
+    ):
         by_zone.setdefault(zone, []).append(name)
     for zone, names in by_zone.items():
         others = f" and {len(names) - 1} more" if len(names) > 1 else ""

@@ -87,9 +87,11 @@ def _handle_client_command(replica: Replica, item: CommandRequest, now: float) -
 
 def _propose_unless_retry(replica: Replica, item: CommandRequest, now: float) -> None:
     """Let a retry share the entry that this leader has already appended for it, and propose any other command."""
-    server, appended = replica.server, replica.appended_commands
-    may_share_entry = server.role == "leader" and not server.RUNS_STUDENT_CODE and not item.slow_in_term
-    identity = identify_command(item, server.current_term) if may_share_entry else None
+    server = replica.server
+    if server.role != "leader" or server.RUNS_STUDENT_CODE or item.slow_in_term:
+        return _propose_new_command(replica, item, None, now)
+    appended = replica.as_leader().appended_commands
+    identity = identify_command(item, server.current_term)
     if identity in appended.unapplied_indexes:
         server.report_appended(item.completion, appended.unapplied_indexes[identity])
     elif identity in appended.results:
@@ -108,7 +110,7 @@ def _propose_new_command(replica: Replica, item: CommandRequest, identity: Comma
         _propose_slow_submission(replica, item, now)
     elif propose(replica, item, now):
         if identity is not None:
-            replica.appended_commands.record_appended(identity, server.log.last_index)
+            replica.as_leader().appended_commands.record_appended(identity, server.log.last_index)
         if item.op == "Submit":
             replica.long_polls.record_job_submission(item.arguments, server.log.last_index)
 
@@ -159,8 +161,8 @@ def _handle_raft_message(replica: Replica, item: MessageArrived, now: float) -> 
         disk_damage.check_lost_entry_notice(replica.server, message, metadata.lost_entry)
     if metadata.digest:
         _compare_state_machine_hashes(replica, message, metadata, now)
-    elif isinstance(message, AppendEntriesReply):
-        replica.digests.clear_follower_mismatch(message.sender)
+    elif isinstance(message, AppendEntriesReply) and replica.leadership is not None:
+        replica.leadership.diverged_followers.discard(message.sender)  # It may have been replaced.
     if item.respond is not None:
         replica.network.remember_request_for_reply(item)
     try:
@@ -172,11 +174,11 @@ def _handle_raft_message(replica: Replica, item: MessageArrived, now: float) -> 
         has_all = isinstance(message, AppendEntries) and message.leader_commit <= replica.server.commit_index
         if has_all and not replica.has_placeholder_queue:
             replica.caught_up_at = now
-    elif isinstance(message, AppendEntriesReply):
-        if not message.success:
-            replica.health.check_soon_if_repair_changed(replica, message.sender)
-        elif replica.server.role == "leader":
+    elif isinstance(message, AppendEntriesReply) and replica.server.role == "leader":
+        if message.success:
             _record_majority_contact(replica, now)
+        else:
+            replica.health.check_soon_if_repair_changed(replica, message.sender)
 
 
 def _record_majority_contact(replica: Replica, now: float) -> None:
@@ -193,7 +195,7 @@ def _record_peer_status(replica: Replica, reply: AppendEntriesReply, status: Pee
     progress = server.progress.get(reply.sender)
     if progress is None or not server.rules.reply_is_from_current_member(reply.round, progress.first_round):
         return
-    replica.peer_statuses.record_peer_status(reply.sender, status, now)
+    replica.as_leader().peer_statuses.record_peer_status(reply.sender, status, now)
     if status.needs_snapshot != progress.wants_snapshot:
         server.step(SnapshotNeedReported(reply.sender, status.needs_snapshot), now)
     replica.health.check_soon_if_repair_changed(replica, reply.sender)
@@ -204,9 +206,9 @@ def _compare_state_machine_hashes(replica: Replica, message: Message, metadata: 
     if isinstance(message, AppendEntries):
         digests.compare_with_leader(message.sender, metadata.applied, metadata.digest, now)
     elif server.role == "leader":
-        was_known = digests.follower_differs(message.sender)
-        mismatched = digests.compare_with_follower(message.sender, metadata.applied, metadata.digest)
-        if message.sender in mismatched and not was_known:
+        mismatched = replica.as_leader().diverged_followers
+        if message.sender not in mismatched and digests.differs(metadata.applied, metadata.digest):
+            mismatched.add(message.sender)
             replica.on_state_mismatch()
         if server.rules.is_majority(mismatched, server.configuration.voters):
             names = ", ".join(f"n{other}" for other in sorted(mismatched))

@@ -22,7 +22,7 @@ LEADERSHIP_TRANSFER_RETRY_S: Final = 10.0
 def low_disk_nodes(replica: "Replica", now: float) -> Mapping[int, str]:
     """Return the reason for each node that is low on disk space, from the local check and recent reports."""
     own = replica.disk_monitor.low_disk_reason(now)
-    others = replica.peer_statuses.low_disk_reasons(now)
+    others = replica.as_leader().peer_statuses.low_disk_reasons(now)
     return {replica.server.id: own, **others} if own else others
 
 
@@ -38,7 +38,7 @@ def majority_has_space(replica: "Replica", low_nodes: Mapping[int, str], now: fl
     def is_healthy(voter: int) -> bool:
         if voter in low_nodes or voter == server.id:
             return voter not in low_nodes
-        is_known = is_new_leader or replica.peer_statuses.get(voter, now) is not None
+        is_known = is_new_leader or replica.as_leader().peer_statuses.get(voter, now) is not None
         return is_known and server.progress[voter].last_reply_at > contact_cutoff
 
     voters = server.configuration.voters

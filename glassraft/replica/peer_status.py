@@ -56,10 +56,6 @@ class PeerStatusTable:
         self._any_low_disk = any(each.low_disk_reason for each, _ in self._statuses.values())
         self._any_cannot_reach_leader = any(each.cannot_reach_leader for each, _ in self._statuses.values())
 
-    def clear(self) -> None:
-        self._statuses.clear()
-        self._any_low_disk = self._any_cannot_reach_leader = False
-
     def get(self, node: int, now: float) -> PeerStatus | None:
         """Return a node's latest status, or None if there is none or it has expired."""
         status, received_at = self._statuses.get(node, (None, 0.0))

@@ -84,11 +84,6 @@ class PeriodicJobScheduler:
         """Record that schedule runs were proposed up to log index `last_index`. No more follow until it is applied."""
         self._last_proposed_index = last_index
 
-    def forget_proposed_runs(self) -> None:
-        """Forget the proposed schedule runs after a loss of leadership, since their entries may be overwritten."""
-        self._last_proposed_index = 0
-        self._blocked = ()
-
 
 def encode_schedule_run(schedule: Schedule, now_ms: int, rejection: str = "", *, is_paused: bool = False) -> str | None:
     """Return the arguments of the command that runs a due schedule, or None if this host lacks its time zone.

@@ -15,7 +15,6 @@ from glassraft.raft.inputs import EntriesPartlyApplied, ShutdownStarted, TimerTi
 from glassraft.raft.messages import AppendEntries, AppendEntriesReply, Entry, Message, RequestVoteReply
 from glassraft.raft.ready import ProposalAppended, Ready
 from glassraft.replica import low_disk_handling
-from glassraft.replica.command_retries import AppendedCommands
 from glassraft.replica.idle_periods import IdlePeriod
 from glassraft.replica.input_handlers import HANDLER_BY_INPUT_TYPE
 from glassraft.replica.loop_inputs import (
@@ -66,7 +65,6 @@ def run_once(replica: Replica, inputs: Iterable[Input]) -> bool:
         if type(item) is not CommandRequest:  # consecutive commands share one trace event
             _record_trace_events(replica)
         HANDLER_BY_INPUT_TYPE[type(item)](replica, item, now)
-        replica.has_leader_state |= replica.server.role == "leader"
     replica.server.step(_TIMER_TICK, now)
     if replica.long_polls.has_new_requests and replica.server.accepts_proposals and not replica.stopping:
         propose_waiting_job_claims(replica, now)
@@ -79,10 +77,8 @@ def run_once(replica: Replica, inputs: Iterable[Input]) -> bool:
         ready = replica.server.ready()
         _record_trace_events(replica)
         all_applied = ready.is_empty or _process_raft_output(replica, ready, now)
-        if replica.server.role == "leader":
-            replica.has_leader_state = True
-        elif replica.has_leader_state:  # before another leader's entries are applied at their indexes
-            _clear_leader_state(replica)
+        if replica.leadership is not None and replica.server.role != "leader":
+            _end_leadership(replica)  # before another leader's entries are applied at their indexes
         if not all_applied or len(ready.committed) >= APPLY_BATCH_ENTRIES:
             break
         has_output = replica.server.may_have_output and ready.may_produce_more_work
@@ -94,7 +90,7 @@ def run_once(replica: Replica, inputs: Iterable[Input]) -> bool:
     if replica.queue_commit_due <= now:
         _commit_sqlite_transaction(replica)
     if replica.server.role == "leader":
-        replica.health.check(replica, now)
+        replica.as_leader().health.check(replica, now)
     _record_trace_events(replica)  # include the last proposals, since the flush may write the full state
     replica.recorder.counters.iterations += 1
     replica.recorder.writer.flush()  # last, so that writing events never delays a message
@@ -243,7 +239,8 @@ def _apply_entries(replica: Replica, entries: Sequence[Entry], now: float) -> bo
     for entry, outcome in zip(entries, outcomes, strict=True):
         if outcome.limit_reached and replica.server.role == "leader" and entry.term == replica.server.current_term:
             replica.on_limit_reached(outcome.limit_reached)
-        replica.appended_commands.record_applied(entry.index, outcome)
+        if replica.leadership is not None:
+            replica.leadership.appended_commands.record_applied(entry.index, outcome)
         proposal = replica.pending_proposals.pop(entry.index, None)
         if proposal is not None:
             proposal.deliver_result(CommandApplied(entry.index, outcome))
@@ -260,24 +257,17 @@ def _commit_sqlite_transaction(replica: Replica) -> None:
     replica.queue_commit_due = math.inf
 
 
-def _clear_leader_state(replica: Replica) -> None:
-    """Fail the requests that need a leader, and reset the state that only a leader keeps.
+def _end_leadership(replica: Replica) -> None:
+    """Drop a former leader's state, and fail the requests that wait for it.
 
-    During a leadership transfer, the requests are kept until the new leader is known, so they can be redirected.
+    A leadership transfer delays this until the new leader is known, so that the requests can be redirected.
     """
     if replica.server.transfer is None:
+        replica.leadership = None
         waiting, replica.pending_proposals = replica.pending_proposals, {}
         for pending in waiting.values():
             pending.deliver_result(RequestNotServed("deposed"))
         replica.long_polls.reject_all("not_leader")
-        replica.has_leader_state = False
-    replica.last_tick_index = 0  # a Tick proposed in the old term may be overwritten
-    replica.version_upgrade_index = 0
-    replica.appended_commands = AppendedCommands()
-    replica.scheduler.forget_proposed_runs()
-    replica.peer_statuses.clear()
-    replica.digests.clear_all_follower_mismatches()
-    replica.health.reset()
 
 
 def _fail_waiting_requests(replica: Replica, now: float) -> None:
@@ -298,7 +288,7 @@ def transfer_leadership_if_unreachable(replica: Replica, now: float) -> None:
     A firewall or a wrong DNS entry then keeps clients and workers out too, while the heartbeats prevent an election.
     Followers detect this in service/leader_failure_detector.py and report it in their `PeerStatus`.
     """
-    blocked = replica.peer_statuses.followers_unable_to_reach_leader(now)
+    blocked = replica.as_leader().peer_statuses.followers_unable_to_reach_leader(now)
     if not blocked:
         return
     voters = replica.server.configuration.voters

@@ -10,7 +10,6 @@ followers in turn. During that second, a wrong follower can serve stale reads.
 
 from array import array
 from bisect import bisect_right
-from collections.abc import Collection
 from typing import Final, NamedTuple
 
 from glassraft.errors import GlassraftError
@@ -52,7 +51,7 @@ class LeaderStateHash(NamedTuple):
 
 
 class StateHashTracker:
-    """A node's recent state machine hashes by log index, and the peers whose hashes differ."""
+    """A node's recent state machine hashes by log index, and any difference from its leader's."""
 
     def __init__(self) -> None:
         self.mismatch: StateHashMismatch | None = None
@@ -60,7 +59,6 @@ class StateHashTracker:
         # Packed arrays: one object per digest would fragment the heap and slow down each iteration.
         self._indexes = array("q")
         self._digests = bytearray()
-        self._mismatched_followers: set[int] = set()
         self._previous_leader_hash: LeaderStateHash | None = None
 
     def record_own_hash(self, index: int, digest: str) -> None:
@@ -100,20 +98,6 @@ class StateHashTracker:
                 f"that of the leader, n{leader}, is {digest[:12]}: {DIVERGENCE_ADVICE_MESSAGE}"
             )
 
-    def compare_with_follower(self, follower: int, index: int, digest: str) -> Collection[int]:
-        """Check a follower's reported state machine hash, and return all followers that differ from this leader."""
-        if self._state_hash_at_index(index) not in (None, digest):
-            self._mismatched_followers.add(follower)
-        return self._mismatched_followers
-
-    def follower_differs(self, follower: int) -> bool:
-        """Return True if a follower's last report showed a different state."""
-        return follower in self._mismatched_followers
-
-    def clear_follower_mismatch(self, follower: int) -> None:
-        """Forget that a follower's state differed, once it stops reporting a difference. It may have been replaced."""
-        self._mismatched_followers.discard(follower)
-
-    def clear_all_follower_mismatches(self) -> None:
-        """Forget which followers' states differed. This is called when the node is not the leader."""
-        self._mismatched_followers.clear()
+    def differs(self, index: int, digest: str) -> bool:
+        """Return True if this node still has its hash at `index`, and that is not `digest`."""
+        return self._state_hash_at_index(index) not in (None, digest)

@@ -138,7 +138,7 @@ def test_status_of_removed_node_does_not_apply_to_new_node_with_same_id() -> Non
     leader.run_once(MembershipChangeRequest("add", 3, FakeCompletion()))
     leader.run_once(report)
     assert leader.server.configuration.learners == (3,)
-    assert leader.replica.peer_statuses.get(3, leader.clock.now) is None
+    assert leader.replica.as_leader().peer_statuses.get(3, leader.clock.now) is None
 
 
 # A different digest

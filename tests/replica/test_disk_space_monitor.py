@@ -106,8 +106,6 @@ def test_common_version_requires_recent_status_from_every_node() -> None:
     assert statuses.common_state_machine_version([2, 3], 2.0) == 2
     assert statuses.common_state_machine_version([2], 2.0) == 3
     assert statuses.common_state_machine_version([2, 3], 1.1 + STATUS_TTL_S) == 0
-    statuses.clear()
-    assert statuses.common_state_machine_version([3], 2.0) == 0
 
 
 # In the Raft loop

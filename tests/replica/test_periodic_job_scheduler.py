@@ -140,9 +140,6 @@ def test_no_firing_is_proposed_until_previous_ones_are_applied(queue: QueueDrive
     for each in proposed:
         queue.execute("FireSchedule", each)
     assert scheduler.next_schedule_due_ms(queue.machine) == queue.now_ms + MINUTE_MS
-    scheduler.mark_runs_proposed(queue.machine.applied_index + 1)
-    scheduler.forget_proposed_runs()
-    assert scheduler.next_schedule_due_ms(queue.machine) == queue.now_ms + MINUTE_MS
 
 
 def test_blocked_schedules_do_not_delay_others(queue: QueueDriver, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -44,7 +44,7 @@ def test_index_without_recorded_digest_is_not_compared() -> None:
     digests.record_own_hash(5, "aa")
     for index in (4, 6):
         digests.compare_with_leader(2, index, "bb", 1.0)
-        assert not digests.compare_with_follower(2, index, "bb")
+        assert not digests.differs(index, "bb")
     assert digests.mismatch is None
 
 
@@ -71,10 +71,10 @@ def test_digest_history_is_bounded() -> None:
         digests.record_own_hash(index, f"{index:064x}")
     oldest, newest = 2 * RETAINED_HASH_COUNT, 4 * RETAINED_HASH_COUNT - 2
     for unknown in (oldest - 2, oldest + 1, newest + 1):
-        assert not digests.compare_with_follower(2, unknown, "other")
+        assert not digests.differs(unknown, "other")
     for known in (oldest, newest):
-        assert not digests.compare_with_follower(2, known, f"{known:064x}")
-    assert digests.compare_with_follower(2, oldest, "other") == {2}
+        assert not digests.differs(known, f"{known:064x}")
+    assert digests.differs(oldest, "other")
 
 
 def make_follower() -> ReplicaHarness:
@@ -142,7 +142,7 @@ def test_digest_is_recorded_at_startup() -> None:
     harness = ReplicaHarness(size=1)
     harness.become_leader()
     harness.submit()
-    assert harness.replica.digests.compare_with_follower(2, 2, "other")
+    assert harness.replica.digests.differs(2, "other")
     again = Replica(
         make_server=lambda **_: harness.server,
         disk=harness.disk,
@@ -154,7 +154,7 @@ def test_digest_is_recorded_at_startup() -> None:
         job_notifier=harness.job_waiters,
         snapshots=harness.snapshots,
     )
-    assert again.digests.compare_with_follower(2, 2, "other")
+    assert again.digests.differs(2, "other")
 
 
 def run_until_quiet(nodes: dict[int, ReplicaHarness], *inputs: Input) -> None:
