@@ -20,7 +20,6 @@ from glassraft.jobqueue.canonical_json import parse
 from glassraft.jobqueue.commands.records import NON_RETRYABLE_COMPLETION_ERRORS, Release, Renewal
 from glassraft.jobqueue.states import DEAD, READY, SCHEDULED
 from glassraft.jobqueue.validators import HOUR_MS, SECOND_MS
-from glassraft.jobqueue.wording import reword_stored_message
 from glassraft.rpc.xmlrpc_faults import Fault
 from glassraft.tasks.job_handle import Progress
 from glassraft.tasks.job_specs import JobSpec, get_declared_attempts
@@ -144,7 +143,7 @@ def report_unsuccessful_attempt(queue: JobQueue, job: ClaimedJob, outcome: Attem
         state = queue._worker_client.report_one(release)
         if state != DEAD:
             return None
-        error = reword_stored_message(queue.get(job["id"]).get("error", ""))
+        error = queue.get(job["id"]).get("error", "")
     if not outcome.is_logged:
         log = invocation.LOGGER.error if state == DEAD else invocation.LOGGER.warning
         cause = outcome.traceback.rstrip() or error

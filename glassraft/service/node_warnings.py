@@ -9,7 +9,7 @@ from collections.abc import Callable
 from typing import Final
 
 from glassraft.jobqueue.machine.store import Rejection
-from glassraft.jobqueue.wording import reword_stored_message
+from glassraft.jobqueue.stored_messages import reword_message
 from glassraft.replica.replica import COMMIT_OR_READ_TIMEOUT_S
 from glassraft.util.breakpoints import has_shown_debugger_prompt
 from glassraft.util.non_raising_logging import WARNING_REPEAT_INTERVAL_S, log_warning
@@ -60,7 +60,7 @@ class NodeWarnings:
         """Report a command or a job that was rejected at one of the state machine's limits."""
         for limit in rejection.detail.keys() - {"queue"}:
             remedy = f"; {REMEDY_BY_LIMIT[limit]}" if limit in REMEDY_BY_LIMIT else ""
-            self.report(f"{limit} limit", f"rejects work because {reword_stored_message(rejection.message)}{remedy}")
+            self.report(f"{limit} limit", f"rejects work because {reword_message(rejection.message)}{remedy}")
 
     def log_pause(self, paused_s: float) -> None:
         """Log that the whole process did not run. That is already over, so it does not become an active warning."""

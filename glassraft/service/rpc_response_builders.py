@@ -11,6 +11,7 @@ from glassraft.errors import BadArgument
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.canonical_json import encode_json_without_validation
 from glassraft.jobqueue.machine.store import Rejection
+from glassraft.jobqueue.stored_messages import reword_job_results, reword_message
 from glassraft.replica.custom_commands import format_value
 from glassraft.replica.loop_inputs import CommandApplied, Completion, RequestResult
 from glassraft.rpc.codec import encode_reply
@@ -84,13 +85,22 @@ def unwrap_command_result(backend: QueueBackend, result: RequestResult | None) -
     outcome = result.outcome
     if outcome.rejection is not None:
         raise _make_fault(outcome.rejection)
-    return outcome.executed_index or result.index, outcome.response or {}
+    return outcome.executed_index or result.index, reword_response(outcome.response or {})
+
+
+def reword_response(response: dict[str, Any]) -> dict[str, Any]:
+    """Return a command's result with its messages reworded. The original may be kept for a retry."""
+    if isinstance(response.get("reason"), str):
+        return response | {"reason": reword_message(response["reason"])}
+    if isinstance(response.get("jobs"), list):
+        return response | {"jobs": reword_job_results(response["jobs"])}
+    return response
 
 
 def _make_fault(rejection: Rejection) -> Fault:
     """Return the fault with the rejection's name, or `rejected` if a custom command has chosen a name of its own."""
     if rejection.code_name in FAULT_KIND_BY_NAME:
-        return Fault.named(rejection.code_name, rejection.message, rejection.detail)
+        return Fault.named(rejection.code_name, reword_message(rejection.message), rejection.detail)
     fault = Fault.named("rejected", rejection.message, rejection.detail)
     fault.detail["rejection"] = rejection.code_name
     return fault

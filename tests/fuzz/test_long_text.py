@@ -11,9 +11,10 @@ import pytest
 from glassraft.cli.options import parse_integer
 from glassraft.errors import BadArgument
 from glassraft.jobqueue import canonical_json
+from glassraft.jobqueue.stored_messages import reword_job_error, reword_message
 from glassraft.jobqueue.time_parsing import parse_duration, parse_timestamp
 from glassraft.jobqueue.validators import normalise_name
-from glassraft.jobqueue.wording import format_argument_preview, reword_stored_message
+from glassraft.jobqueue.wording import format_argument_preview
 from glassraft.learning.broken_rule_lessons import LESSON_HEADER_PATTERN, LESSON_TITLE_PATTERN
 from glassraft.rpc import codec
 from glassraft.simulation.scenario.released_wording import to_current_wording
@@ -26,8 +27,8 @@ LENGTH = 1_000_000
 @pytest.mark.parametrize(
     ("parse", "start", "repeated"),
     [
-        (reword_stored_message, "", "1,"),
-        (reword_stored_message, "", "a job of batch "),
+        (reword_message, "", "1,"),
+        (reword_job_error, "", "a job of batch "),
         (format_argument_preview, '"', '\\"'),
         (parse_duration, "", "1"),
         (parse_timestamp, "2030-12-24", " "),

@@ -6,7 +6,7 @@ from typing import Any
 from glassraft.api_types import ScheduleDetails, ScheduleRun, ScheduleSummary
 from glassraft.cli.format import jobs
 from glassraft.jobqueue.figures import format_exact_duration
-from glassraft.jobqueue.wording import describe_skipped_runs, reword_stored_message
+from glassraft.jobqueue.wording import describe_skipped_runs
 
 
 def format_schedule_list(listed: Sequence[ScheduleSummary]) -> str:
@@ -54,7 +54,7 @@ def format_schedule_details(details: ScheduleDetails) -> str:
             row["event"],
             row.get("job", ""),
             row.get("job_state", ""),
-            reword_stored_message(row.get("reason", "")),
+            row.get("reason", ""),
         ]
         for row in details["history"]
     ]
@@ -83,7 +83,7 @@ def format_saved_confirmation(reply: Mapping[str, Any]) -> str:
 
 def format_manual_run_result(response: ScheduleRun) -> str:
     """Format the result of running a schedule manually: the submitted job, or why none was submitted."""
-    parts = (response["event"], response["job"], reword_stored_message(response["reason"]))
+    parts = (response["event"], response["job"], response["reason"])
     return "  ".join(part for part in parts if part)
 
 

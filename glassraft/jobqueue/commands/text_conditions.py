@@ -24,7 +24,7 @@ _DISPLAYED_ERROR_SQL: Final = f"""CASE
     WHEN error GLOB 'never started: * leases in a row ran out first*'
         THEN replace(error, 'in a row ran out first', 'in a row expired without being renewed')
 END"""
-"""The displayed form of an error that the queue wrote, or NULL. It repeats wording.py, which any release may edit."""
+"""The displayed form of an error that the queue wrote, or NULL. It repeats stored_messages.py, which may change."""
 
 _OTHER_DISPLAYED_ERROR_SQL: Final = f"CASE WHEN NOT ({_IS_CANCELLED_ON_REQUEST_SQL}) THEN {_DISPLAYED_ERROR_SQL} END"
 """The displayed form of an error, but NULL for "cancelled on request"."""

@@ -11,6 +11,7 @@ from glassraft.jobqueue.canonical_json import parse
 from glassraft.jobqueue.machine.jobs import bulk_operations
 from glassraft.jobqueue.machine.workflows.job_batches import BATCH_BY_ID_SQL, BATCH_BY_NAME_SQL, Batch
 from glassraft.jobqueue.states import STATES
+from glassraft.jobqueue.stored_messages import reword_job_results
 from glassraft.jobqueue.validators import check_name
 
 PAGE_SIZE: Final = 1_000
@@ -92,7 +93,7 @@ def get_bulk_operation_progress(connection: sqlite3.Connection, id: str) -> dict
         "began_ms": began_ms,
     }
     if "refusals" in stored:
-        response["refusals"] = stored["refusals"]
+        response["refusals"] = reword_job_results(stored["refusals"])
     return response if finished_ms is None else response | {"finished_ms": finished_ms}
 
 

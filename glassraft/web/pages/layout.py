@@ -18,7 +18,6 @@ from glassraft.jobqueue.wording import (
     format_argument_preview,
     format_attempts_used,
     format_limits,
-    reword_stored_message,
     summarise_settings,
 )
 from glassraft.util.plurals import format_count
@@ -59,7 +58,6 @@ def _configure_templates(setup: BlueprintSetupState) -> None:
         count_of=format_count,
         skipped_runs=describe_skipped_runs,
         pattern=remove_label,
-        reword=reword_stored_message,
         attempts=format_attempts_used,
         argument_preview=format_argument_preview,
         queue_settings=summarise_settings,
@@ -106,7 +104,7 @@ def report_conflict() -> Iterator[None]:
     try:
         yield
     except Conflict as error:
-        reason = formatting.format_line(reword_stored_message(str(error.description)), 250)
+        reason = formatting.format_line(str(error.description), 250)
         flash(f"Nothing was changed: {reason}", "bad")
 
 

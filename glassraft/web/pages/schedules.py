@@ -5,7 +5,6 @@ from typing import Final
 from flask import flash, request
 from werkzeug.wrappers import Response
 
-from glassraft.jobqueue.wording import reword_stored_message
 from glassraft.web import data
 from glassraft.web.formatting import format_line
 from glassraft.web.pages.layout import (
@@ -41,5 +40,5 @@ def run_schedule() -> Response:
         if run["job"]:
             report_success(f"Job {run['job']} was submitted.")
         else:
-            flash(f"No job was submitted: {format_line(reword_stored_message(run['reason']), 250)}", "warning")
+            flash(f"No job was submitted: {format_line(run['reason'], 250)}", "warning")
     return redirect_to(".schedule", name=name)

@@ -13,7 +13,6 @@ from glassraft.api_types import JobActionResult
 from glassraft.errors import BadArgument, GlassraftError
 from glassraft.jobqueue.commands.records import NON_RETRYABLE_COMPLETION_ERRORS, Completion, Failure
 from glassraft.jobqueue.states import DEAD, FINISHED_STATES
-from glassraft.jobqueue.wording import reword_stored_message
 from glassraft.rpc.xmlrpc_faults import Fault
 from glassraft.util.plurals import format_count
 from glassraft.worker.core.actions import ERROR, INFO, WARNING, SendOutcomes, Step
@@ -121,8 +120,7 @@ class Outbox:
                 continue
             self._close(report)
             if not response["ok"]:
-                message = reword_stored_message(response["message"])
-                self._step.log_job(WARNING, report.attempt, "was reported too late: %s", message)
+                self._step.log_job(WARNING, report.attempt, "was reported too late: %s", response["message"])
             elif isinstance(report.outcome, Failure):
                 self._log_failure(report, response.get("state", ""))
             elif report.log_message:
@@ -139,9 +137,7 @@ class Outbox:
         The job is retried only if another attempt could have a different outcome.
         """
         job, template = report.attempt.job, "%s %s: the %s request was rejected: %s"
-        self._step.log(
-            ERROR, template, job["id"], job["task"], report.outcome.op.lower(), reword_stored_message(message)
-        )
+        self._step.log(ERROR, template, job["id"], job["task"], report.outcome.op.lower(), message)
         if isinstance(report.outcome, Completion):
             error = f"completion was rejected: {message}"
             failure = build_failure(report.attempt, error, retry=reason not in NON_RETRYABLE_COMPLETION_ERRORS)

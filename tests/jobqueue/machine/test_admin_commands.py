@@ -29,7 +29,7 @@ def test_job_that_is_not_running_is_cancelled_immediately(queue: QueueDriver) ->
     ]
     assert queue.take(count=2) == []
     assert queue.machine.next_timer_due_ms() is None
-    assert (queue.get(ready)["error"], queue.events(ready)) == ("cancelled by hand", ["submitted", "cancelled"])
+    assert (queue.get(ready)["error"], queue.events(ready)) == ("cancelled on request", ["submitted", "cancelled"])
 
 
 def test_cancel_request_is_reported_by_next_extend(queue: QueueDriver) -> None:
@@ -60,7 +60,7 @@ def test_fail_release_or_expiry_after_cancel_request_cancels_job(queue: QueueDri
     queue.tick(30_000)
     assert queue.state(lost) == "cancelled"
     assert queue.get(failed)["history"][-1]["error"] == "ValueError: no"
-    assert {queue.get(job)["error"] for job in (failed, released, lost)} == {"cancelled by hand"}
+    assert {queue.get(job)["error"] for job in (failed, released, lost)} == {"cancelled on request"}
     assert queue.take(count=3) == []
 
 

@@ -134,7 +134,7 @@ def test_job_that_changes_state_during_bulk_cancel_is_still_cancelled(queue: Que
     assert get_progress(queue, operation)["is_done"] is False
     finish_bulk(queue, operation)
     assert nonzero_counts(queue) == {"cancelled": 601}
-    assert queue.get(last)["error"] == "cancelled by hand"
+    assert queue.get(last)["error"] == "cancelled on request"
 
 
 def test_job_that_cannot_be_purged_is_counted_as_rejected(queue: QueueDriver) -> None:

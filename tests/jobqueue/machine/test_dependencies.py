@@ -86,8 +86,8 @@ def test_dead_job_cancels_dependents_transitively_with_cause(queue: QueueDriver)
     chain = queue.submit_many([{"task": "t"}, {"task": "t", "after": [0]}, {"task": "t", "after": [1]}])
     finish_next_job(queue, "fail")
     assert job_states(queue, *chain) == ["dead", "cancelled", "cancelled"]
-    assert queue.get(chain[1])["error"] == f"job {chain[0]}, which it comes after, is dead"
-    assert queue.get(chain[2])["error"] == f"job {chain[1]}, which it comes after, is cancelled"
+    assert queue.get(chain[1])["error"] == f"its dependency, job {chain[0]}, is dead"
+    assert queue.get(chain[2])["error"] == f"its dependency, job {chain[1]}, is cancelled"
 
 
 def test_on_dependency_run_waits_for_any_final_state(queue: QueueDriver) -> None:

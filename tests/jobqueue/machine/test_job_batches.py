@@ -121,7 +121,7 @@ def test_first_dead_job_cancels_dependents_of_open_batch(queue: QueueDriver) -> 
     details = queue.get(total)
     assert (details["state"], details["error"]) == (
         "cancelled",
-        "a job of batch 'b', which it comes after, is dead or cancelled",
+        "it depends on batch 'b', in which a job is dead or cancelled",
     )
     late = queue.submit(queue="total", after=[batch])
     queue.run_due_timers()

@@ -158,7 +158,7 @@ def test_missed_due_times_are_recorded_in_history(queue: QueueDriver) -> None:
     queue.fire(for_ms=due_ms + 540_000, next_ms=due_ms + 600_000)
     queue.fire(for_ms=None)
     assert firing_history(queue) == [
-        ("fired", "it stands for what was due before, too"),
+        ("fired", "it also replaces earlier missed runs"),
         ("skipped", "it was due too long ago, and catch_up is none"),
     ]
     assert get_schedule(queue)["history"][0]["due_ms"] == due_ms + 540_000

@@ -184,7 +184,7 @@ def test_job_never_started_20_times_in_a_row_is_dead(queue: QueueDriver) -> None
         queue.tick(1_000)
     details = queue.get(job)
     assert details["state"] == "dead"
-    assert details["error"] == "never started: 20 leases in a row ran out first (worker w3)"
+    assert details["error"] == "never started: 20 leases in a row expired without being renewed (worker w3)"
 
 
 def test_extend_renews_lease(queue: QueueDriver) -> None:

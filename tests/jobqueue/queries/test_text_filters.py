@@ -4,7 +4,7 @@ import itertools
 
 import pytest
 
-from glassraft.jobqueue import wording
+from glassraft.jobqueue import ids, stored_messages
 from glassraft.jobqueue.commands import commands
 from glassraft.jobqueue.machine.jobs import bulk_operations
 from glassraft.jobqueue.machine.state_machine_versions import LATEST_STATE_MACHINE_VERSION
@@ -30,16 +30,14 @@ def test_errors_of_the_queue_match_as_stored_and_as_displayed(queue: QueueDriver
     never_started = queue.submit()
     while queue.take():
         queue.tick(60_000)
-    quoting = queue.submit(max_attempts=1)
-    queue.fail(*queue.take_one(), "JobFailed: job a100 is cancelled: cancelled by hand")
     batch = queue.execute("OpenBatch", commands.check_open_job_batch_command("night"))["batch"]
     member = queue.submit(batch="night")
     dependents = [queue.submit(after=[each]) for each in (member, batch)]
     queue.cancel(member)
     queue.run_due_timers()
-    for job in (never_started, quoting, *dependents, member):
-        stored = queue.get(job)["error"]
-        displayed = wording.reword_stored_message(stored)
+    for job in (never_started, *dependents, member):
+        [stored] = queue.connection.execute("SELECT error FROM jobs WHERE id = ?", [ids.parse_job_id(job)]).fetchone()
+        displayed = queue.get(job)["error"]
         assert displayed != stored
         assert list_all(queue, error=stored) == list_all(queue, error=displayed.upper()) == [job]
         assert purge_where(queue, error=displayed) == 1
@@ -70,12 +68,11 @@ def test_part_of_on_request_matches_other_displayed_errors(queue: QueueDriver) -
     dependent = queue.submit(after=[batch])
     queue.cancel(member)
     queue.run_due_timers()
-    assert "on " not in queue.get(dependent)["error"]
     assert list_all(queue, error="on ") == [dependent]
 
 
 def test_edited_wording_does_not_change_a_bulk_operation(queue: QueueDriver, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(wording, "_REWORDINGS", [("by hand", "manually")])
+    monkeypatch.setattr(stored_messages, "_JOB_ERRORS", [("by hand", "manually")])
     queue.cancel(queue.submit())
     assert purge_where(queue, error="manually") == 0
     assert purge_where(queue, error="on request") == 1

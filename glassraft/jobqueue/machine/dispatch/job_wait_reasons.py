@@ -27,8 +27,9 @@ from glassraft.jobqueue.machine.workflows.link_statuses import (
     DEPENDENCY_STATUS_PENDING,
 )
 from glassraft.jobqueue.states import CANCELLED, DEAD, FINISHED_STATES, READY, RUNNING, WAITING
+from glassraft.jobqueue.stored_messages import reword_job_error
 from glassraft.jobqueue.validators import WORKER_UNRESPONSIVE_AFTER_MS
-from glassraft.jobqueue.wording import FAILED_ATTEMPT_EVENTS, format_current_attempt, reword_stored_message
+from glassraft.jobqueue.wording import FAILED_ATTEMPT_EVENTS, format_current_attempt
 from glassraft.util.console import escape_to_single_line, format_duration_ms, truncate_to_width
 from glassraft.util.plurals import format_count
 
@@ -257,7 +258,7 @@ def _describe_how_to_restore(store: Store, job: Job, now_ms: int) -> str:
 
 
 def _shorten_error(error: str) -> str:
-    first_line = reword_stored_message(error).partition("\n")[0]
+    first_line = reword_job_error(error).partition("\n")[0]
     return truncate_to_width(escape_to_single_line(first_line), MAX_ERROR_CHARS).rstrip(".")
 
 
