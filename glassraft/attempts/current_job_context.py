@@ -11,7 +11,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any, Final, ParamSpec, Protocol, TypeVar, overload
+from typing import TYPE_CHECKING, Any, Final, Protocol, overload
 
 from glassraft.attempts.dependency_results import fetch_dependency_results
 from glassraft.errors import BadArgument, NoJob
@@ -29,8 +29,6 @@ if TYPE_CHECKING:
     from glassraft.tasks.job_handle import Job
     from glassraft.tasks.registry import Submittable
 
-P = ParamSpec("P")
-R = TypeVar("R")
 
 _PROGRESS_TOLERANCE: Final = 0.001
 """How far progress may lie outside 0 to 1. This covers the rounding error of a sum of 10,000 32-bit floats."""
@@ -158,7 +156,7 @@ class CurrentJob:
         return tuple(self._claimed_job.get("tags", ()))
 
     @overload
-    def submit_on_success(self, task: "Submittable[P, Any]", /, *args: P.args, **kwargs: P.kwargs) -> None: ...
+    def submit_on_success[**P](self, task: "Submittable[P, Any]", /, *args: P.args, **kwargs: P.kwargs) -> None: ...
     @overload
     def submit_on_success(
         self, task: str, /, *args: Any, kwargs: Mapping[str, Any] | None = None, **options: Any
@@ -183,7 +181,7 @@ class CurrentJob:
         self._follow_up_jobs.append(spec)
 
     @overload
-    def submit(self, task: "Submittable[P, R]", /, *args: P.args, **kwargs: P.kwargs) -> "Job[R]": ...
+    def submit[**P, R](self, task: "Submittable[P, R]", /, *args: P.args, **kwargs: P.kwargs) -> "Job[R]": ...
     @overload
     def submit(
         self, task: str, /, *args: Any, kwargs: Mapping[str, Any] | None = None, **options: Any

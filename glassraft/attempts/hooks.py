@@ -9,7 +9,7 @@ import inspect
 import sys
 from collections.abc import Callable, Collection
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Final, NamedTuple, TypeVar
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from glassraft.attempts.current_job_context import describe_current_job
 from glassraft.errors import BadArgument
@@ -18,10 +18,6 @@ from glassraft.tasks.task_definition_location import SourceLocation, find_regist
 
 if TYPE_CHECKING:
     from glassraft.attempts.current_job_context import CurrentJob
-
-JobHook = TypeVar("JobHook", bound="Callable[[CurrentJob], object]")
-FailureHook = TypeVar("FailureHook", bound="Callable[[CurrentJob, BaseException], object]")
-ProcessHook = TypeVar("ProcessHook", bound=Callable[[], object])
 
 
 @dataclass(frozen=True, slots=True)
@@ -58,7 +54,7 @@ _PARAMETERS_BY_KIND: Final = {
 _registrations: Final[list[_Registration]] = []
 
 
-def around_job(function: JobHook, /) -> JobHook:
+def around_job[JobHook: "Callable[[CurrentJob], object]"](function: JobHook, /) -> JobHook:
     """Register a hook that encloses every job, including its other hooks. The first one registered is outermost.
 
     The hook sees the task's exception but cannot suppress or replace it. An exception before the `yield` fails the
@@ -82,7 +78,7 @@ def around_job(function: JobHook, /) -> JobHook:
     return function
 
 
-def before_job(function: JobHook, /) -> JobHook:
+def before_job[JobHook: "Callable[[CurrentJob], object]"](function: JobHook, /) -> JobHook:
     """Register a hook that runs before every task.
 
     If the hook raises an exception, the task does not run, and the attempt is retried regardless of `retry_on`.
@@ -97,7 +93,9 @@ def before_job(function: JobHook, /) -> JobHook:
     return function
 
 
-def on_job_failure(function: FailureHook, /) -> FailureHook:
+def on_job_failure[FailureHook: "Callable[[CurrentJob, BaseException], object]"](
+    function: FailureHook, /
+) -> FailureHook:
     """Register a hook that runs when a task, or a before or around hook, raises anything but `Snooze` or `Cancel`.
 
     It runs even if the job will be retried. An exception in it is only logged.
@@ -112,7 +110,7 @@ def on_job_failure(function: FailureHook, /) -> FailureHook:
     return function
 
 
-def after_job(function: JobHook, /) -> JobHook:
+def after_job[JobHook: "Callable[[CurrentJob], object]"](function: JobHook, /) -> JobHook:
     """Register a hook that runs after every task, whatever its outcome. The last one registered runs first.
 
     An exception in the hook is only logged, but a timeout or `sys.exit` there fails the attempt.
@@ -127,7 +125,7 @@ def after_job(function: JobHook, /) -> JobHook:
     return function
 
 
-def on_process_start(function: ProcessHook, /) -> ProcessHook:
+def on_process_start[ProcessHook: Callable[[], object]](function: ProcessHook, /) -> ProcessHook:
     """Register a hook that runs once in each process that runs jobs, before the first job.
 
     If the hook raises an exception, the process runs no jobs.
@@ -142,7 +140,7 @@ def on_process_start(function: ProcessHook, /) -> ProcessHook:
     return function
 
 
-def on_process_stop(function: ProcessHook, /) -> ProcessHook:
+def on_process_stop[ProcessHook: Callable[[], object]](function: ProcessHook, /) -> ProcessHook:
     """Register a hook that runs when a process stops running jobs, unless it is killed. The last one runs first.
 
     Args:

@@ -12,7 +12,7 @@ import re
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
-from typing import Final, TypeAlias
+from typing import Final
 from urllib.parse import unquote
 
 from glassraft.auth.credentials import basic_auth_tokens_from_env, credentials_from_environment, load_cluster_endpoints
@@ -29,7 +29,7 @@ CLUSTER_ENV_VAR: Final = "GLASSRAFT_CLUSTER"
 _HIDDEN_CLUSTER_ENV_VAR: Final = "GLASSRAFT_HIDDEN_CLUSTER"
 """Environment variable that holds the default cluster which an isolated test and its subprocesses must not use."""
 
-ClusterLocation: TypeAlias = Sequence[tuple[str, int]] | Sequence[str] | str | os.PathLike[str]
+type ClusterLocation = Sequence[tuple[str, int]] | Sequence[str] | str | os.PathLike[str]
 """A cluster's location: `(host, port)` pairs, `HOST:PORT` strings (listed or comma-separated), or a config.json
 path. A string address can include a scheme and credentials: `https://NAME:SECRET@HOST:PORT`.
 """

@@ -9,7 +9,7 @@ from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import ExitStack
 from functools import partial
-from typing import TYPE_CHECKING, Any, NamedTuple, ParamSpec, TypeVar, overload
+from typing import TYPE_CHECKING, Any, NamedTuple, overload
 
 from glassraft.api_types import BatchDetails, BatchPage, BulkDetails
 from glassraft.attempts.current_job_context import free_worker_slot_while_waiting
@@ -34,9 +34,6 @@ if TYPE_CHECKING:
     from glassraft.client.async_client import AsyncJob
     from glassraft.client.client import JobQueue
     from glassraft.tasks.registry import Submittable
-
-P = ParamSpec("P")
-R = TypeVar("R")
 
 
 class AsyncBatch(str):
@@ -67,7 +64,9 @@ class AsyncBatch(str):
             await self.close()
 
     @overload
-    async def submit(self, task: "Submittable[P, R]", /, *args: P.args, **kwargs: P.kwargs) -> "AsyncJob[R]": ...
+    async def submit[**P, R](
+        self, task: "Submittable[P, R]", /, *args: P.args, **kwargs: P.kwargs
+    ) -> "AsyncJob[R]": ...
     @overload
     async def submit(
         self, task: str, /, *args: Any, kwargs: Mapping[str, Any] | None = None, **options: Any
@@ -170,11 +169,11 @@ class AsyncBulkOperationsMixin(ABC):
     sync: "JobQueue"
 
     @abstractmethod
-    async def call(self, call: Callable[[], R]) -> R:
+    async def call[R](self, call: Callable[[], R]) -> R:
         """Run a blocking function in the client's thread pool and return its result."""
 
     @abstractmethod
-    async def _send(self, request: Callable[[], R], /) -> R:
+    async def _send[R](self, request: Callable[[], R], /) -> R:
         """Run an ordinary request like `call`, but count an outage during its wait for a thread towards its timeout."""
 
     @abstractmethod
@@ -232,7 +231,7 @@ class AsyncBulkOperationsMixin(ABC):
             _to_async_jobs(self, submitted.jobs), None if submitted.then is None else self.job(submitted.then)
         )
 
-    async def map(
+    async def map[R](
         self, task: "Submittable[Any, R]", items: Iterable[Any], *, then: JobSpec | None = None, name: str = ""
     ) -> AsyncGroup:
         """Submit one job per item in a batch, and optionally one that runs after them. See `glassraft.map`."""

@@ -7,7 +7,7 @@ import math
 import time
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import ExitStack
-from typing import TYPE_CHECKING, Any, Final, NamedTuple, ParamSpec, TypeVar, overload
+from typing import TYPE_CHECKING, Any, Final, NamedTuple, overload
 
 from glassraft.api_types import BatchDetails, BulkDetails
 from glassraft.attempts.current_job_context import free_worker_slot_while_waiting
@@ -23,9 +23,6 @@ if TYPE_CHECKING:
     from glassraft.client.client import JobQueue
     from glassraft.tasks.registry import Submittable
 
-P = ParamSpec("P")
-R = TypeVar("R")
-T = TypeVar("T")
 
 INITIAL_POLL_INTERVAL_S: Final = 0.02
 MAX_POLL_INTERVAL_S: Final = 1.0
@@ -82,7 +79,7 @@ class Batch(str):
             self.close()
 
     @overload
-    def submit(self, task: "Submittable[P, R]", /, *args: P.args, **kwargs: P.kwargs) -> Job[R]: ...
+    def submit[**P, R](self, task: "Submittable[P, R]", /, *args: P.args, **kwargs: P.kwargs) -> Job[R]: ...
     @overload
     def submit(self, task: str, /, *args: Any, kwargs: Mapping[str, Any] | None = None, **options: Any) -> Job[Any]: ...
     def submit(self, task: Any, /, *args: Any, **kwargs: Any) -> Job[Any]:
@@ -256,7 +253,7 @@ def make_bulk_timeout_error(bulk: str, timeout: float | None) -> NotFinished:
     return NotFinished(f"bulk operation {bulk} did not finish within {timeout:g} s; it continues on the cluster")
 
 
-def poll_with_backoff(fetch: Callable[[float], T], timeout: float | None) -> Iterator[T]:
+def poll_with_backoff[T](fetch: Callable[[float], T], timeout: float | None) -> Iterator[T]:
     """Yield the result of `fetch(call_timeout_s)` at increasing intervals until the timeout expires."""
     for call_timeout_s, pause_s in iter_poll_timeouts_and_pauses(timeout):
         with skip_poll_if_busy(is_last=not pause_s):

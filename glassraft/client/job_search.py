@@ -2,16 +2,14 @@
 
 import time
 from collections.abc import Callable, Iterator
-from typing import Final, TypeVar
+from typing import Final
 
 from glassraft.api_types import FullJobPage, JobPage
 
 MAX_PAUSE_S: Final = 0.1
 
-PageT = TypeVar("PageT", bound=JobPage | FullJobPage)
 
-
-def iter_pages(fetch_page: Callable[[str], PageT], after: str = "") -> Iterator[PageT]:
+def iter_pages[PageT: JobPage | FullJobPage](fetch_page: Callable[[str], PageT], after: str = "") -> Iterator[PageT]:
     """Yield each page after a cursor. A long search pauses between its steps, to use half of a core at most."""
     while True:
         started_at = time.monotonic()

@@ -4,7 +4,7 @@ The nodes validate the values (see queue_options.py and cluster_settings.py in j
 """
 
 from collections.abc import Mapping
-from typing import Any, Final, TypeVar, cast
+from typing import Any, Final, cast
 
 from glassraft.api_types import ClusterSettings, PartitionLimits, QueueSettings
 from glassraft.errors import BadArgument
@@ -25,10 +25,9 @@ class WireFormatRateLimit(list[int]):
 RATE_LIMIT_SETTING_NAMES: Final = ("rate", "partition_rate")
 
 
-QueueOrPartitionSettingsT = TypeVar("QueueOrPartitionSettingsT", QueueSettings, PartitionLimits)
-
-
-def queue_settings_from_wire(settings: QueueOrPartitionSettingsT) -> QueueOrPartitionSettingsT:
+def queue_settings_from_wire[QueueOrPartitionSettingsT: (QueueSettings, PartitionLimits)](
+    settings: QueueOrPartitionSettingsT,
+) -> QueueOrPartitionSettingsT:
     """Mark the rate limits that a node returned as being in milliseconds.
 
     `set_queue` can then send them back unchanged.

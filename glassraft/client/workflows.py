@@ -6,7 +6,7 @@ errors of that method.
 """
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from typing import TYPE_CHECKING, Any, Generic, NamedTuple, TypeVar
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from glassraft.client.batches import Batch
 from glassraft.client.named_maps import NamedMap
@@ -28,8 +28,6 @@ if TYPE_CHECKING:
     from glassraft.client.client import JobQueue
     from glassraft.tasks.registry import Submittable
 
-R = TypeVar("R")
-
 
 class Group(NamedTuple):
     """The jobs submitted by `group`.
@@ -43,7 +41,7 @@ class Group(NamedTuple):
     then: Job[Any] | None
 
 
-class Mapped(NamedTuple, Generic[R]):
+class Mapped[R](NamedTuple):
     """The jobs submitted by `map`.
 
     Attributes:
@@ -132,7 +130,7 @@ def _normalise_specs(jobs: Sequence[JobSpec]) -> list[Mapping[str, Any]]:
     return [normalise_job_spec(job) for job in jobs]
 
 
-def map(
+def map[R](
     task: "Submittable[Any, R]",
     items: Iterable[Any],
     *,

@@ -5,13 +5,10 @@ jobs and the application's own callbacks have had their turn.
 """
 
 from collections.abc import Callable
-from typing import TypeVar
 
 from glassraft.client.client import JobQueue
 from glassraft.django.error_log import log_error
 from glassraft.errors import GlassraftError, NoQuorum, OutcomeUnknown
-
-T = TypeVar("T")
 
 
 class Commit:
@@ -23,7 +20,7 @@ class Commit:
         self._first_failure: Exception | None = None
         self._unavailable_queues: list[JobQueue] = []
 
-    def submit(self, description: str, queue: JobQueue | None, submit: Callable[[], T]) -> T | None:
+    def submit[T](self, description: str, queue: JobQueue | None, submit: Callable[[], T]) -> T | None:
         """Call `submit` and return its value, or log the loss of its job and return None.
 
         `queue` receives the job. It is None for a task of another backend.

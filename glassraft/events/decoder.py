@@ -6,13 +6,11 @@ dictionaries, and so do the public API and the measurements in `glassraft.evalua
 
 import json
 from collections.abc import Callable, Mapping
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from glassraft.events.heartbeat_filter import BufferedEvent
 from glassraft.events.reader import Event
 from glassraft.events.records import RECORD_TYPES, EventRecord, MessageEvent, Receive, Send
-
-_RecordT = TypeVar("_RecordT", bound=EventRecord)
 
 _ENVELOPE_FIELDS: Final = frozenset((*Send.FIELDS, *Receive.FIELDS))
 
@@ -25,7 +23,9 @@ def decode_event(event: Event) -> EventRecord:
     return RECORD_TYPES.get(event["event"], EventRecord).wrap(event)
 
 
-def fill_missing_fields(event: _RecordT, get_values: Callable[[], Mapping[str, object]]) -> _RecordT:
+def fill_missing_fields[RecordT: EventRecord](
+    event: RecordT, get_values: Callable[[], Mapping[str, object]]
+) -> RecordT:
     """Complete an event that a user of the public API has written without some of its required fields."""
     missing = event.REQUIRED_FIELDS.difference(vars(event))
     if not missing:

@@ -4,28 +4,25 @@ A `match` statement tests its cases one by one, which is too slow for code that 
 """
 
 from collections.abc import Callable
-from typing import Any, TypeVar
-
-_ResultT = TypeVar("_ResultT")
-_FunctionT = TypeVar("_FunctionT", bound=Callable[..., Any])
+from typing import Any
 
 
-class HandlerTable(dict[type, list[Callable[..., _ResultT]]]):
+class HandlerTable[ResultT](dict[type, list[Callable[..., ResultT]]]):
     """The functions that handle each type of record, in the order of their registration.
 
     As with `functools.singledispatch`, an annotation selects the types, so the type checker sees the same ones.
     """
 
     def __init__(self) -> None:
-        self._functions: list[Callable[..., _ResultT]] = []
+        self._functions: list[Callable[..., ResultT]] = []
 
-    def register(self, function: _FunctionT) -> _FunctionT:
+    def register[FunctionT: Callable[..., Any]](self, function: FunctionT) -> FunctionT:
         """Add a function that handles the records that its parameter `event` accepts."""
         self._functions.append(function)
         self.clear()
         return function
 
-    def __missing__(self, record_type: type) -> list[Callable[..., _ResultT]]:
+    def __missing__(self, record_type: type) -> list[Callable[..., ResultT]]:
         handlers = [each for each in self._functions if issubclass(record_type, each.__annotations__["event"])]
         self[record_type] = handlers
         return handlers

@@ -6,18 +6,17 @@ Each `why_` function therefore uses `for_student_code` to name the function here
 
 from collections.abc import Callable
 from functools import wraps
-from typing import Concatenate, ParamSpec
+from typing import Concatenate
 
 from glassraft.events import MessageRecord, messages
 from glassraft.events.messages import Message
 from glassraft.explain.cluster_state import ClusterState, has_entry
 from glassraft.explain.node_id_formatting import Answer, Condition, format_node_list, format_tally
 
-P = ParamSpec("P")
-Question = Callable[Concatenate[ClusterState, P], Answer]
+type Question[**P] = Callable[Concatenate[ClusterState, P], Answer]
 
 
-def for_student_code(observe: Callable[..., Answer]) -> Callable[[Question[P]], Question[P]]:
+def for_student_code[**P](observe: Callable[..., Answer]) -> Callable[[Question[P]], Question[P]]:
     """Make a question call `observe`, with the same arguments, if the cluster runs a student's Raft."""
 
     def decorate(explain: Question[P]) -> Question[P]:

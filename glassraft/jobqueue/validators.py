@@ -8,7 +8,7 @@ import re
 import unicodedata
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass
-from typing import Any, Final, TypeAlias
+from typing import Any, Final
 
 from glassraft.errors import BadArgument
 from glassraft.jobqueue.canonical_json import encode_in_order
@@ -64,7 +64,7 @@ def check_request_size(text: str, name: str) -> None:
         )
 
 
-Validator: TypeAlias = Callable[[Any], Any]
+type Validator = Callable[[Any], Any]
 """A function that validates one field of a command and returns its normalised value, or raises `BadArgument`."""
 
 _match_valid_name = re.compile(r"[^\x00-\x1f\x7f-\x9f\ud800-\udfff]{1,200}").fullmatch

@@ -3,12 +3,10 @@
 import sys
 from collections.abc import Callable
 from types import FrameType
-from typing import Any, TypeVar
+from typing import Any
 
 from glassraft.lab.interface import STATE_ATTRIBUTES, Node
 from glassraft.lab.snapshot_interface import Log
-
-R = TypeVar("R")
 
 MAX_LINES_PER_CALL = 5_000
 """The executed lines after which recording stops, so that an endless loop soon reaches its step limit."""
@@ -33,7 +31,7 @@ class LineRecorder:
         self._line = 0
         """The line that is being executed."""
 
-    def run(self, handler: Callable[..., R], *args: object) -> R:
+    def run[R](self, handler: Callable[..., R], *args: object) -> R:
         """Call a handler and record its changes."""
         self._values = {name: _copy(vars(self._raft).get(name)) for name in STATE_ATTRIBUTES}
         self._lines_left = MAX_LINES_PER_CALL

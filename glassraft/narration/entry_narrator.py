@@ -8,7 +8,7 @@ import json
 import math
 from collections import Counter, deque
 from dataclasses import replace
-from typing import Final, TypeVar
+from typing import Final
 
 from glassraft.events import EventRecord, ReplayedNode, records
 from glassraft.events.heartbeat_filter import BufferedEvent
@@ -27,7 +27,6 @@ DEATH_COUNTS_BURST: Final = 1000
 """The number of lines that count further deaths at once. A longer flood must not rotate the rest of the log away."""
 DEATH_COUNT_INTERVAL_S: Final = 0.5
 
-_RecordT = TypeVar("_RecordT", bound=EventRecord)
 
 _parse_json: Final = json.JSONDecoder().raw_decode
 
@@ -66,7 +65,9 @@ class EntryNarrator:
         commit = records.Commit.wrap(event[-1])
         return [] if commit.was >= self.last_notable_index else self._add_replication(self._commits, commit, event)
 
-    def _add_replication(self, collected: list[_RecordT], record: _RecordT, event: BufferedEvent) -> list[Line]:
+    def _add_replication[RecordT: EventRecord](
+        self, collected: list[RecordT], record: RecordT, event: BufferedEvent
+    ) -> list[Line]:
         _, _, ts, now, _, term, _, _ = event
         is_held = now < self._load.busy_until or not self._replication_lines.take(now)
         earlier = [] if is_held else self.take_summary()
@@ -113,7 +114,7 @@ class EntryNarrator:
             lines.append(self._take_counts())
         return lines
 
-    def _collect(self, collected: list[_RecordT], record: _RecordT, now: float) -> None:
+    def _collect[RecordT: EventRecord](self, collected: list[RecordT], record: RecordT, now: float) -> None:
         collected[1:] = [record]
         self.summary_due = min(self.summary_due, now + SUMMARY_INTERVAL_S)
 

@@ -9,20 +9,17 @@ import re
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from inspect import Parameter
-from typing import Any, Generic, NamedTuple, TypeVar, get_args, get_origin
+from typing import Any, NamedTuple, get_args, get_origin
 
 from glassraft.errors import BadArgument
 from glassraft.rpc.response_future import ResponseFuture
 from glassraft.rpc.xmlrpc_faults import Fault
 
-T = TypeVar("T")
-F = TypeVar("F", bound=Callable[..., Any])
-
 _POSITIONAL_KINDS = (Parameter.POSITIONAL_ONLY, Parameter.POSITIONAL_OR_KEYWORD, Parameter.VAR_POSITIONAL)
 """The kinds of parameter that a call can fill. XML-RPC has no keyword arguments."""
 
 
-class DeferredResponse(NamedTuple, Generic[T]):
+class DeferredResponse[T](NamedTuple):
     """The return value of an RPC method whose response is produced later, possibly by another thread.
 
     The server first arranges for the response to be sent when `future` completes, and only then calls `start`.
@@ -76,7 +73,7 @@ _XMLRPC_TYPES: Mapping[type, _XmlRpcType] = {
 }
 
 
-def with_argument_hint(hint: str) -> Callable[[F], F]:
+def with_argument_hint[F: Callable[..., Any]](hint: str) -> Callable[[F], F]:
     """Return a decorator that adds `hint` to a method's faults about the number or the types of its arguments."""
 
     def add_hint(function: F) -> F:

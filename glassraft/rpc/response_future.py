@@ -5,12 +5,10 @@ import threading
 from collections.abc import Callable
 from concurrent.futures import InvalidStateError
 from queue import Empty, SimpleQueue
-from typing import Any, Generic, Self, TypeVar
-
-T = TypeVar("T")
+from typing import Any, Self
 
 
-class ResponseFuture(Generic[T]):
+class ResponseFuture[T]:
     """A thread-safe subset of `concurrent.futures.Future`. It needs no condition variable, because few calls wait."""
 
     def __init__(self) -> None:

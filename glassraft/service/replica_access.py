@@ -8,7 +8,7 @@ import math
 import threading
 import time
 from collections.abc import Callable, Mapping
-from typing import Any, Final, Protocol, TypeVar
+from typing import Any, Final, Protocol
 
 from glassraft.errors import BadArgument
 from glassraft.events.writer import EventWriter
@@ -35,7 +35,6 @@ MAX_LONG_POLL_S = 60.0
 MAX_RESULT_PAGE_BYTES = 1024 * 1024
 """Approximate size limit for a list in a response. The client requests the rest in another call."""
 
-T = TypeVar("T")
 
 ELECTION_WAIT_S: Final = 0.2
 ELECTION_POLL_INTERVAL_S: Final = 0.005
@@ -123,7 +122,9 @@ class ReplicatedQueueBackend:
         replica = self.replica
         return not replica.has_placeholder_queue and (not replica.is_rejoining or replica.server.role == "leader")
 
-    def call_in_raft_loop(self, callback: Callable[[Replica], T], timeout_s: float = REPLICA_INSPECTION_TIMEOUT_S) -> T:
+    def call_in_raft_loop[T](
+        self, callback: Callable[[Replica], T], timeout_s: float = REPLICA_INSPECTION_TIMEOUT_S
+    ) -> T:
         """Call `callback` with the replica inside the Raft loop and return its result, or raise `TimeoutError`."""
         results: list[T] = []
         self.driver.inspect_replica(lambda replica: results.append(callback(replica)), timeout_s)

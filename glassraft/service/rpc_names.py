@@ -1,12 +1,10 @@
 """The decorator that gives a handler its RPC name, so that no separate table has to repeat it."""
 
 from collections.abc import Callable
-from typing import Any, TypeVar
-
-F = TypeVar("F", bound=Callable[..., Any])
+from typing import Any
 
 
-def rpc_name(name: str) -> Callable[[F], F]:
+def rpc_name[F: Callable[..., Any]](name: str) -> Callable[[F], F]:
     """Return a decorator that marks a method as the handler of the RPC `name`, for `collect_rpc_handlers`."""
 
     def add_name(function: F) -> F:

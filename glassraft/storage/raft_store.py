@@ -10,7 +10,6 @@ import sqlite3
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, closing, suppress
 from pathlib import Path
-from typing import TypeVar
 
 from glassraft.errors import StorageError
 from glassraft.raft.configuration import Address, Configuration, parse_configuration
@@ -59,8 +58,6 @@ from glassraft.storage.transaction_count import (
     read_transaction_count,
 )
 from glassraft.util.fsync import sync_sqlite_wal
-
-T = TypeVar("T")
 
 JOINED_SCHEMA = "CREATE TABLE joined (term INTEGER NOT NULL, idx INTEGER NOT NULL) STRICT"
 
@@ -536,7 +533,7 @@ class RaftStore:
             finish_synced_commit(self.connection, self.path)
             self._count.write(TransactionCount(FORMAT_VERSION, transactions))
 
-    def _write_atomically(self, write: Callable[[], T]) -> T:
+    def _write_atomically[T](self, write: Callable[[], T]) -> T:
         try:
             self.connection.execute("BEGIN IMMEDIATE")
             result = write()

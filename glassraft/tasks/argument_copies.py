@@ -6,18 +6,16 @@ Nothing here validates. A value that cannot be copied is kept, and is rejected w
 import json
 from collections.abc import Mapping
 from contextlib import suppress
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from glassraft.errors import BadArgument
 from glassraft.jobqueue.canonical_json import encode_in_order
 from glassraft.tasks.typed_calls import EncodedArguments, find_typed_task
 
-T = TypeVar("T")
-
 _PLAIN_CONTAINERS: Final = frozenset((list, dict, tuple, EncodedArguments))
 
 
-def copy_plain_containers(value: T) -> T:
+def copy_plain_containers[T](value: T) -> T:
     """Copy nested lists, dictionaries, tuples and `EncodedArguments`. Other objects, even subclasses, are shared."""
     try:
         copy: T = _copy(value)

@@ -4,15 +4,13 @@ A handle is a string that holds the job's ID. It caches no state, so each proper
 job queries the queue.
 """
 
-from typing import TYPE_CHECKING, Generic, NamedTuple, Self, TypeVar
+from typing import TYPE_CHECKING, NamedTuple, Self
 
 from glassraft.api_types import JobDetails
 
 if TYPE_CHECKING:
     from glassraft.client.client import JobQueue
     from glassraft.tasks.times import Duration
-
-R_co = TypeVar("R_co", covariant=True)
 
 
 class Progress(NamedTuple):
@@ -64,7 +62,7 @@ class JobId(str):
         return str, (str(self),)
 
 
-class Job(JobId, Generic[R_co]):
+class Job[R](JobId):
     """A handle for a submitted job, generic in the task's return type.
 
     `JobQueue.submit`, `Task.submit` and `JobQueue.job` return one. The handle is a string that holds the job's
@@ -77,7 +75,7 @@ class Job(JobId, Generic[R_co]):
     _queue: "JobQueue"
 
     @classmethod
-    def of(cls, queue: "JobQueue", id: str, how: str = "") -> "Job[R_co]":
+    def of(cls, queue: "JobQueue", id: str, how: str = "") -> "Job[R]":
         """Create a handle without checking that the job exists. Applications normally use `JobQueue.job`.
 
         Args:
@@ -85,7 +83,7 @@ class Job(JobId, Generic[R_co]):
             id: ID of the job.
             how: Value of the `how` attribute.
         """
-        job: Job[R_co] = cls(id)
+        job: Job[R] = cls(id)
         job._queue = queue
         job.how = how
         return job
@@ -119,7 +117,7 @@ class Job(JobId, Generic[R_co]):
         """
         return bool(self._queue.wait([self], timeout))
 
-    def result(self, timeout: "Duration | None" = None) -> R_co:
+    def result(self, timeout: "Duration | None" = None) -> R:
         """Wait for the job to finish and return its result.
 
         The result of a typed task that is registered in this process is converted to its return annotation.
@@ -133,7 +131,7 @@ class Job(JobId, Generic[R_co]):
             NotFinished: The timeout expired first.
             BadArgument: The stored result does not fit a typed task's return annotation.
         """
-        value: R_co = self._queue.result(self, timeout)
+        value: R = self._queue.result(self, timeout)
         return value
 
     def cancel(self) -> str:

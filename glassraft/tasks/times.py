@@ -1,7 +1,7 @@
 """Conversion of the durations and times that the Python API accepts to milliseconds."""
 
 from datetime import datetime, timedelta
-from typing import Any, Final, TypeAlias
+from typing import Any, Final
 
 from glassraft.errors import BadArgument
 from glassraft.jobqueue.commands.job_options import job_option_names
@@ -14,9 +14,9 @@ from glassraft.jobqueue.time_parsing import (
 )
 from glassraft.util.real_numbers import to_builtin_number
 
-Duration: TypeAlias = float | str | timedelta
+type Duration = float | str | timedelta
 """A duration: seconds, a string such as `"10m"` or `"1h30m"`, or a `timedelta`."""
-Instant: TypeAlias = float | str | datetime
+type Instant = float | str | datetime
 """A time: epoch seconds, a string such as `"2026-12-24 18:00"`, or a `datetime`. Local unless it has an offset."""
 
 _POINT_IN_TIME_OPTIONS: Final = job_option_names("timestamp")

@@ -15,7 +15,7 @@ import unicodedata
 from collections.abc import Callable
 from contextlib import suppress
 from functools import wraps
-from typing import Final, ParamSpec, TextIO, cast
+from typing import Final, TextIO, cast
 
 _CONTROL_CHARS_RE: Final = re.compile(
     "[\x00-\x1f\x7f-\x9f"  # control characters, including escape and line breaks
@@ -27,8 +27,6 @@ _MULTILINE_CONTROL_CHARS_RE: Final = re.compile(rf"(?![\n\t]){_CONTROL_CHARS_RE.
 _ELLIPSIS: Final = "..."
 
 EXIT_INTERRUPTED: Final = 130
-
-_P = ParamSpec("_P")
 
 
 def escape_to_single_line(text: str) -> str:
@@ -132,14 +130,14 @@ def set_output_encoding(output: io.TextIOWrapper) -> None:
     output.reconfigure(encoding=output.encoding if output.isatty() else "utf-8", errors="backslashreplace")
 
 
-def with_console_error_handling(main: Callable[_P, int]) -> Callable[_P, int]:
+def with_console_error_handling[**P](main: Callable[P, int]) -> Callable[P, int]:
     """Decorate a command's main function to handle unencodable output, closed pipes and Ctrl-C.
 
     A closed pipe exits quietly with status 0. Ctrl-C prints "interrupted", unless startup_guard.py already handles it.
     """
 
     @wraps(main)
-    def run(*args: _P.args, **kwargs: _P.kwargs) -> int:
+    def run(*args: P.args, **kwargs: P.kwargs) -> int:
         ensure_standard_streams()
         for output in (sys.stdout, sys.stderr):
             if isinstance(output, io.TextIOWrapper):

@@ -5,12 +5,9 @@ value per greenlet, but an existing instance would still give all greenlets of a
 """
 
 import threading
-from typing import Generic, TypeVar
-
-T = TypeVar("T")
 
 
-class ThreadLocalValue(Generic[T]):
+class ThreadLocalValue[T]:
     """One value per thread, or per greenlet once `threading` has been patched. Patching discards the values."""
 
     def __init__(self) -> None:

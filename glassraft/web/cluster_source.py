@@ -9,7 +9,7 @@ import threading
 import time
 from collections.abc import Callable
 from contextlib import suppress
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from glassraft.client.client import JobQueue
 from glassraft.errors import NoCluster, NoQuorum
@@ -31,8 +31,6 @@ MAX_OUTAGE_AGE_S: Final = 10.0
 _METHODS_WITH_STALE_PARAMETER: Final = frozenset(
     {"Get", "List", "Stats", "TaskStats", "GetQueue", "GetSchedule", "ListSchedules", "GetBatch", "GetCluster"}
 )
-
-T = TypeVar("T")
 
 
 class _NodeUnavailable(Exception):
@@ -82,7 +80,9 @@ class ClusterSource:
         self._survey: Survey | None = None
         self._surveyed_at = self._refreshed_at = 0.0
 
-    def read(self, query: Callable[[JobQueue, bool], T], *, skip_barrier: bool = False) -> tuple[T, Staleness | None]:
+    def read[T](
+        self, query: Callable[[JobQueue, bool], T], *, skip_barrier: bool = False
+    ) -> tuple[T, Staleness | None]:
         survey = self._get_survey()
         if survey.leader is not None:
             try:
@@ -125,7 +125,7 @@ class ClusterSource:
     def close(self) -> None:
         self._queue.close()
 
-    def _read_from(
+    def _read_from[T](
         self,
         address: Address,
         query: Callable[[JobQueue, bool], T],

@@ -1,18 +1,18 @@
 """The sources of the dashboard's data: a cluster (cluster_source.py) or a queue in the same process."""
 
 from collections.abc import Callable
-from typing import Protocol, TypeVar
+from typing import Protocol
 
 from glassraft.client.client import JobQueue
 from glassraft.web.models import ClusterStatus, Staleness
-
-T = TypeVar("T")
 
 
 class Source(Protocol):
     """A thread-safe connection to the queue, with one account's credentials."""
 
-    def read(self, query: Callable[[JobQueue, bool], T], *, skip_barrier: bool = False) -> tuple[T, Staleness | None]:
+    def read[T](
+        self, query: Callable[[JobQueue, bool], T], *, skip_barrier: bool = False
+    ) -> tuple[T, Staleness | None]:
         """Return the result of `query(queue, stale)`, and why it may be out of date. Never wait for an election.
 
         With `skip_barrier`, the leader responds from its file without confirming its leadership, which takes tens of
@@ -32,7 +32,9 @@ class InProcessSource:
     def __init__(self, queue: JobQueue) -> None:
         self._queue = queue
 
-    def read(self, query: Callable[[JobQueue, bool], T], *, skip_barrier: bool = False) -> tuple[T, Staleness | None]:
+    def read[T](
+        self, query: Callable[[JobQueue, bool], T], *, skip_barrier: bool = False
+    ) -> tuple[T, Staleness | None]:
         return query(self._queue, False), None
 
     def queue_for_changes(self) -> JobQueue:

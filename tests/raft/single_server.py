@@ -7,7 +7,7 @@ each index: `terms=[1, 1, 2]`. The message factories have defaults for fields th
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from random import Random
-from typing import Any, TypeVar
+from typing import Any
 
 from glassraft.raft.assertions import Assertions
 from glassraft.raft.configuration import encode_configuration
@@ -38,7 +38,6 @@ from glassraft.simulation.scenario.commands.create_cluster import BASIC_RAFT_SET
 from glassraft.simulation.world.raft_disk import InMemoryRaftDisk, RaftDiskContents
 
 SERVER_ID = 1
-M = TypeVar("M", bound=Message)
 
 
 def entry(index: int, term: int, command: str = "x") -> Entry:
@@ -113,7 +112,7 @@ class ServerOutput:
     def sent_to(self, receiver: int) -> list[Message]:
         return [message for message in self.messages if message.receiver == receiver]
 
-    def only(self, kind: type[M], receiver: int = 2) -> M:
+    def only[M: Message](self, kind: type[M], receiver: int = 2) -> M:
         """Return the only message of the given type that was sent to `receiver`."""
         (found,) = (message for message in self.sent_to(receiver) if isinstance(message, kind))
         return found

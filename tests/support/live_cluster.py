@@ -13,7 +13,7 @@ import threading
 import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 from glassraft import JobQueue
 from glassraft.config import Config, load
@@ -34,9 +34,6 @@ NO_DISK_RESERVE = {"min_free_bytes": 0, "min_free_percent": 0}
 START_TIMEOUT_S = 60.0
 ELECTION_WAIT_S = 30.0
 """Seconds to wait for an election. This is generous, because a test may share two cores with others."""
-
-
-T = TypeVar("T")
 
 
 class PortAllocator:
@@ -219,7 +216,7 @@ def submit_continuously(config: Path, submit: Callable[[JobQueue, int], str]) ->
     assert errors == []
 
 
-def eventually(condition: Callable[[], T], timeout_s: float = ELECTION_WAIT_S) -> T:
+def eventually[T](condition: Callable[[], T], timeout_s: float = ELECTION_WAIT_S) -> T:
     """Poll `condition` until it returns a true value, and return that. A `GlassraftError` counts as false."""
     deadline = time.monotonic() + timeout_s
     pause_s = 0.001

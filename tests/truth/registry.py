@@ -2,7 +2,7 @@
 
 from collections import Counter
 from collections.abc import Callable, Iterable
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 from glassraft.events import EventRecord
 from glassraft.gui.drawing.shapes import Shape, Text
@@ -28,8 +28,6 @@ class Run(NamedTuple):
     """All events in order, as input for other narrators. They are no source of truth."""
 
 
-Check = TypeVar("Check", bound=Callable[[Any, Truth], None])
-
 CHECKS: dict[type[Statement], Callable[[Any, Truth], None]] = {}
 FRAME_COLLECTORS: list[Callable[[Truth], None]] = []
 RUN_COLLECTORS: list[Callable[[Run], None]] = []
@@ -41,7 +39,7 @@ checked_statements: dict[tuple[type[Statement], str], Statement] = {}
 """The first statement that was checked of each kind and text."""
 
 
-def checks(*kinds: type[Statement]) -> Callable[[Check], Check]:
+def checks[Check: Callable[[Any, Truth], None]](*kinds: type[Statement]) -> Callable[[Check], Check]:
     """Register a function that asserts that a statement of one of these kinds is true."""
 
     def register(function: Check) -> Check:

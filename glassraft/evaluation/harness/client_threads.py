@@ -4,9 +4,6 @@ import itertools
 import threading
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
-from typing import TypeVar
-
-WorkItem = TypeVar("WorkItem")
 
 
 class RepeatUntilStoppedIterable:
@@ -29,7 +26,7 @@ class ClientThreads:
     The threads start immediately.
     """
 
-    def __init__(self, count: int, work: Iterable[WorkItem], action: Callable[[WorkItem], object]) -> None:
+    def __init__[WorkItem](self, count: int, work: Iterable[WorkItem], action: Callable[[WorkItem], object]) -> None:
         self._failure: BaseException | None = None
         self._lock = threading.Lock()
         items = iter(work)

@@ -13,7 +13,7 @@ from collections import defaultdict
 from collections.abc import Sequence
 from copy import copy
 from dataclasses import dataclass
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from glassraft.events import EventRecord, EventsMissed, ReplayedNode, records
 from glassraft.events.job_changes import merge_apply_events
@@ -38,8 +38,6 @@ _ALWAYS_ROUTINE: Final = frozenset(
     )
 )
 _UNSERVED_OUTCOMES: Final = frozenset(("no_quorum", "outcome_unknown", "timeout", "busy", "shutting_down"))
-
-_RecordT = TypeVar("_RecordT", bound=EventRecord)
 
 
 @dataclass(frozen=True, slots=True)
@@ -95,7 +93,7 @@ def _summarise(events: Sequence[EventRecord]) -> list[EventRecord]:
     for event in events:
         by_type[type(event)].append(event)
 
-    def select(record_type: type[_RecordT]) -> list[_RecordT]:
+    def select[RecordT: EventRecord](record_type: type[RecordT]) -> list[RecordT]:
         return by_type[record_type]
 
     sample_count = COMMIT_LATENCY_SAMPLES_PER_BATCH if select(records.Progress) else 1

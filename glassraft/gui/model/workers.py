@@ -9,7 +9,7 @@ import re
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Final, Literal, NamedTuple, TypeVar
+from typing import Final, Literal, NamedTuple
 
 from glassraft.events import EventsMissed, records
 from glassraft.events.job_changes import JobChange
@@ -55,8 +55,6 @@ _OUTCOME_BY_CAUSE: Final[Mapping[str | None, Outcome]] = {
 }
 _REPORTED_OUTCOMES: Final = frozenset(("completed", "failed", "released"))
 _DEAD_STATES: Final = frozenset(("killed", "exited"))
-
-_RecordT = TypeVar("_RecordT", bound=records.AttemptEvent)
 
 
 class Lease(NamedTuple):
@@ -351,7 +349,7 @@ class Workers(Tracker):
         worker.calls["rejected"] = Call("rejected", event.index, context.node.leader_id or 0, context.at, name)
 
 
-def _add_if_new(records_by_index: dict[int, list[_RecordT]], event: _RecordT) -> bool:
+def _add_if_new[RecordT: records.AttemptEvent](records_by_index: dict[int, list[RecordT]], event: RecordT) -> bool:
     """Add a record and return True, unless another node has written it before."""
     if len(records_by_index) >= MAX_REMEMBERED_ENTRIES and event.index < next(iter(records_by_index)):
         return False

@@ -8,7 +8,7 @@ a number of thousandths.
 from collections.abc import Mapping, Sequence
 from dataclasses import KW_ONLY, dataclass
 from enum import Enum
-from typing import Any, ClassVar, Final, Self, TypeAlias
+from typing import Any, ClassVar, Final, Self
 
 from glassraft.errors import BadArgument
 from glassraft.jobqueue.validators import bool_validator
@@ -16,7 +16,7 @@ from glassraft.jobqueue.validators import bool_validator
 NON_RETRYABLE_COMPLETION_ERRORS: Final = ("bad_argument", "too_large", "batch_closed")
 """Faults in response to a job's success report that make the job dead, since a retry would be rejected too."""
 
-ProgressReport: TypeAlias = tuple[float | None, str | None]
+type ProgressReport = tuple[float | None, str | None]
 """The fraction of a task's work that is done, and a note. A value of None leaves the stored one unchanged."""
 
 

@@ -7,13 +7,13 @@ also knows how many slots each worker last reported as busy, and assumes that pr
 import sqlite3
 from collections import Counter
 from collections.abc import Mapping, Sequence
-from typing import Any, Final, Literal, TypeAlias
+from typing import Any, Final, Literal
 
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.machine.schema import PREFETCHED
 from glassraft.jobqueue.states import READY, RUNNING
 
-BusySlots: TypeAlias = Mapping[str, int]
+type BusySlots = Mapping[str, int]
 """The number of jobs that each worker is running, by its name."""
 
 NO_BUSY_SLOTS: Final[BusySlots] = {}

@@ -7,7 +7,7 @@ A solution also chooses its own batches and conflict hints, so the student's own
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from string import ascii_lowercase
-from typing import NamedTuple, NoReturn, TypeVar
+from typing import NamedTuple, NoReturn
 
 from glassraft.lab.blame import Blame, blame_hint, has_hint
 from glassraft.lab.errors import StudentError
@@ -18,8 +18,6 @@ from glassraft.lab.runs import rules
 from glassraft.lab.runs.history import has_entry, whole_log
 from glassraft.lab.snapshot_interface import Snapshot
 from glassraft.lab.student_node import CallResult, SentRequest, StudentNode
-
-R = TypeVar("R", RequestVote, AppendEntries)
 
 MAX_SHOWN_STEPS = 3
 
@@ -348,7 +346,9 @@ class NodeUnderTest:
         if self.result.timer_resets:
             self.fail(f"{why} n1 should have left its election timer running, but it reset it.", "reset_election_timer")
 
-    def expect_sent_to_all(self, why: str, kind: type[R], sent: Iterable[SentRequest]) -> list[R]:
+    def expect_sent_to_all[R: (RequestVote, AppendEntries)](
+        self, why: str, kind: type[R], sent: Iterable[SentRequest]
+    ) -> list[R]:
         """Expect that `sent` has a request of this kind and the current term for every peer, and return those."""
         name = kind.__name__
         requests = {peer: request for peer, request, _ in sent if isinstance(request, kind)}

@@ -5,13 +5,11 @@ The effort is limited by a count of steps, not by time, so the result is the sam
 
 import random
 from collections.abc import Callable, Sequence
-from typing import Final, NamedTuple, TypeVar
+from typing import Final, NamedTuple
 
 from glassraft.lab.errors import StudentError
 from glassraft.lab.runs.cluster import Cluster, Message, MessageKey, Step
 from glassraft.lab.runs.rules import Rule, Violation
-
-T = TypeVar("T")
 
 MAX_SHRINKING_STEPS: Final = 150_000
 STEPS_PER_START: Final = 20
@@ -83,7 +81,7 @@ def replay(
     return run_until_problem(cluster, perform_steps)
 
 
-def remove_items(items: list[T], try_items: Callable[[list[T]], list[T] | None]) -> list[T]:
+def remove_items[T](items: list[T], try_items: Callable[[list[T]], list[T] | None]) -> list[T]:
     """Remove ever smaller slices. `try_items` returns the items that it used if they still fail, and otherwise None."""
     size = max(1, len(items) // 2)
     while size:

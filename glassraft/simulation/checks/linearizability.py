@@ -17,7 +17,7 @@ from collections.abc import Hashable, Iterable, Sequence
 from dataclasses import dataclass, replace
 from itertools import groupby
 from operator import attrgetter
-from typing import Any, Protocol, TypeVar
+from typing import Any, Protocol
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,15 +41,12 @@ class Operation:
         return self.return_at is not None
 
 
-SequentialModelState = TypeVar("SequentialModelState", bound=Hashable)
-
-
-class SequentialModel(Protocol[SequentialModelState]):
+class SequentialModel[State: Hashable](Protocol):
     """The sequential specification of one object, such as a job, against which a history is checked."""
 
-    initial: SequentialModelState
+    initial: State
 
-    def apply(self, state: SequentialModelState, operation: Operation) -> Iterable[SequentialModelState]:
+    def apply(self, state: State, operation: Operation) -> Iterable[State]:
         """Return the states that can follow if the operation runs in `state` and gives its recorded result.
 
         Return no states if that result is impossible. An operation without a response may have had any result, so
@@ -91,8 +88,8 @@ def format_operation(operation: Operation) -> str:
     return f"{times}  {operation.client}: {operation.kind}{argument} -> {result}"
 
 
-def find_violation(
-    history: Iterable[Operation], model: SequentialModel[SequentialModelState]
+def find_violation[State: Hashable](
+    history: Iterable[Operation], model: SequentialModel[State]
 ) -> LinearizabilityViolation | None:
     """Return a violation for the first object whose history is not linearizable, or None if there is none."""
     for key, operations in group_by_object(history).items():
@@ -110,8 +107,8 @@ def group_by_object(history: Iterable[Operation]) -> dict[Hashable, list[Operati
     return {key: sorted(part, key=attrgetter("call_at")) for key, part in groups.items()}
 
 
-def find_violation_for_object(
-    key: Hashable, operations: Sequence[Operation], model: SequentialModel[SequentialModelState]
+def find_violation_for_object[State: Hashable](
+    key: Hashable, operations: Sequence[Operation], model: SequentialModel[State]
 ) -> LinearizabilityViolation | None:
     """Return a minimal violation among the operations on one object, or None if they are linearizable."""
     if find_non_linearizable_response(operations, model) is None:
@@ -137,15 +134,15 @@ class NonLinearizableResponse:
     possible_states: frozenset[Any]
 
 
-PartialLinearization = tuple[int, SequentialModelState]
+type PartialLinearization[State] = tuple[int, State]
 """One partial linearization: a bit mask of the pending operations already linearized, and the object's state."""
 
 
-def find_non_linearizable_response(
-    operations: Sequence[Operation], model: SequentialModel[SequentialModelState]
+def find_non_linearizable_response[State: Hashable](
+    operations: Sequence[Operation], model: SequentialModel[State]
 ) -> NonLinearizableResponse | None:
     """Return the first response that no linearization can explain, or None if there is none."""
-    search_states: set[PartialLinearization[SequentialModelState]] = {(0, model.initial)}
+    search_states: set[PartialLinearization[State]] = {(0, model.initial)}
     pending: list[int] = []
     for number, is_response in _events_in_time_order(operations):
         if not is_response:
@@ -194,15 +191,15 @@ class _PendingOperations:
                     break
 
 
-def _linearize_operation(
+def _linearize_operation[State: Hashable](
     number: int,
-    search_states: set[PartialLinearization[SequentialModelState]],
+    search_states: set[PartialLinearization[State]],
     pending: _PendingOperations,
-    model: SequentialModel[SequentialModelState],
-) -> tuple[set[PartialLinearization[SequentialModelState]], set[PartialLinearization[SequentialModelState]]]:
+    model: SequentialModel[State],
+) -> tuple[set[PartialLinearization[State]], set[PartialLinearization[State]]]:
     """Linearize operation `number`. Return the partial linearizations that explain its result, and all those tried."""
     operation = pending.operations[number]
-    explained: set[PartialLinearization[SequentialModelState]] = set()
+    explained: set[PartialLinearization[State]] = set()
     tried = set(search_states)
     to_try = list(search_states)
     while to_try:
@@ -221,7 +218,9 @@ def _linearize_operation(
     return explained, tried
 
 
-def _minimise_history(operations: Sequence[Operation], model: SequentialModel[SequentialModelState]) -> list[Operation]:
+def _minimise_history[State: Hashable](
+    operations: Sequence[Operation], model: SequentialModel[State]
+) -> list[Operation]:
     """Remove as many responses as possible while the history remains non-linearizable.
 
     An operation whose response is removed may still take effect, so a removal never creates a violation. Later

@@ -1,8 +1,6 @@
 """Interning of values as small integers, so that a cluster state is cheap to compare and to store."""
 
-from typing import Any, Generic, Protocol, TypeVar
-
-T = TypeVar("T")
+from typing import Any, Protocol
 
 
 class CrossProcessInternTable(Protocol):
@@ -14,7 +12,7 @@ class CrossProcessInternTable(Protocol):
     def get_value_by_id(self, value_id: int) -> Any: ...
 
 
-class InternTable(Generic[T]):
+class InternTable[T]:
     """A one-to-one mapping between values and integer IDs, counted from 0."""
 
     def __init__(self, remote: CrossProcessInternTable | None = None) -> None:

@@ -3,7 +3,7 @@
 import re
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from glassraft.jobqueue.machine.rules import QueueRules
 from glassraft.jobqueue.machine.store import Store
@@ -62,13 +62,15 @@ DEFAULT_MUTANT_RUN_SETTINGS: Final = MutantRunSettings()
 MUTANT_REGISTRY: Final[dict[str, BrokenRule]] = {}
 """Mutants by name, in the order in which the `mutant` decorator registered them."""
 
-MutantClass = TypeVar(
-    "MutantClass",
-    bound=type[Rules] | type[Server] | type[QueueRules] | type[Store] | type[InMemoryRaftDisk] | type[RepairRules],
-)
 
-
-def register_mutant(
+def register_mutant[
+    MutantClass: type[Rules]
+    | type[Server]
+    | type[QueueRules]
+    | type[Store]
+    | type[InMemoryRaftDisk]
+    | type[RepairRules]
+](
     section: str, violated_property: str, conditions: MutantRunSettings = DEFAULT_MUTANT_RUN_SETTINGS, *, name: str = ""
 ) -> Callable[[MutantClass], MutantClass]:
     """Return a class decorator that registers a mutant.

@@ -5,7 +5,7 @@ from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from fractions import Fraction
-from typing import Any, Final, TypeAlias
+from typing import Any, Final
 
 from glassraft.jobqueue.machine import store
 from glassraft.jobqueue.machine.dispatch import queue_partition_cache, queue_partition_settings, queue_partitions
@@ -14,10 +14,10 @@ from glassraft.simulation.queue_model.job import Job
 BUCKET_UNITS_PER_TOKEN: Final = 1_000
 UNLIMITED_JOBS: Final = 10**9
 
-QueueTenantKey: TypeAlias = tuple[str, str]
+type QueueTenantKey = tuple[str, str]
 """A tenant's share of a queue (a queue partition), as (queue name, partition name)."""
 
-RoundRobinPosition: TypeAlias = tuple[int, int]
+type RoundRobinPosition = tuple[int, int]
 """When a tenant last had a job claimed, as (log index, position among the claimed jobs), or (0, 0) if never."""
 
 

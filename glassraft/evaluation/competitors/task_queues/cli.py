@@ -12,7 +12,7 @@ import os
 import sys
 from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
-from typing import Final, TypeAlias
+from typing import Final
 
 from glassraft.evaluation.competitors.rounds import SystemResults, measure_in_rounds
 from glassraft.evaluation.competitors.task_queues.measurements import (
@@ -35,7 +35,7 @@ TABLE_HEADINGS: Final[Sequence[str]] = (
     "Submit, jobs/s", "Submit, times Celery", "Start, ms", "Backlog",
 )  # fmt: skip
 
-Results: TypeAlias = Mapping[type[TaskQueue], SystemResults[RoundResult]]
+type Results = Mapping[type[TaskQueue], SystemResults[RoundResult]]
 
 
 def measure_task_queues(
