@@ -113,7 +113,7 @@ def _repair_warnings(replica: "Replica") -> Iterator[HealthWarning]:
                 f"log of n{node}",
                 f"n{node} has lost log entries that it had acknowledged, up to index {progress.lost_entry.index}, so "
                 "it no longer counts towards a majority; it should now leave and rejoin automatically. If this warning "
-                f"persists (version 0.1 cannot repair itself), stop n{node}, remove it "
+                f"persists, stop n{node}, remove it "
                 f"({format_command('cluster remove', node)}), move its files away, and start it with --join",
             )
         elif progress.wants_snapshot:

@@ -9,8 +9,8 @@ from typing import Any
 import pytest
 
 from glassraft.cli import main
-from glassraft.client.client import JobQueue, NoCluster, NoQuorum, OutcomeUnknown, PartlySubmitted
-from glassraft.errors import BadArgument, GlassraftError
+from glassraft.client.client import JobQueue
+from glassraft.errors import BadArgument, GlassraftError, NoCluster, NoQuorum, OutcomeUnknown, PartlySubmitted
 from glassraft.jobqueue import ids
 from glassraft.rpc.xmlrpc_faults import Fault
 from tests.client.fake_cluster import (
