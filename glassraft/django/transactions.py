@@ -14,8 +14,9 @@ from glassraft.django.commit_callbacks import make_commit_callback
 from glassraft.django.json_values import to_json_value
 from glassraft.django.options import task_name
 from glassraft.queue_choice import default_queue
+from glassraft.tasks.argument_copies import copy_job_spec
 from glassraft.tasks.job_specs import build_job_spec
-from glassraft.tasks.wire_jobs import encode_job, encode_jobs
+from glassraft.tasks.wire_jobs import encode_job
 
 
 def submit_on_commit(task: Any, /, *args: Any, **kwargs: Any) -> None:
@@ -45,9 +46,10 @@ def submit_on_commit(task: Any, /, *args: Any, **kwargs: Any) -> None:
         json_args, json_kwargs = to_json_value([args, kwargs])
         _submit_after_commit(task_name(task), queue, lambda: task.enqueue(*json_args, **json_kwargs))
     else:
-        spec = build_job_spec(task, args, kwargs)
+        spec = copy_job_spec(build_job_spec(task, args, kwargs))
         queue = default_queue()
-        _submit_after_commit(spec["task"], queue, partial(queue.submit_many, encode_jobs([spec])))
+        encode_job(spec)
+        _submit_after_commit(spec["task"], queue, partial(queue.submit_many, [spec]))
 
 
 def _submit_after_commit(name: str, queue: JobQueue | None, submit: Callable[[], object]) -> None:

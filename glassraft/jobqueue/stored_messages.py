@@ -15,10 +15,9 @@ _JOB_ERRORS: Final = (
     (r"^a job of (batch .{1,400}?), which it comes after, is ", r"it depends on \1, in which a job is "),
     (r"^(never started: \d+ leases in a row) ran out first", r"\1 expired without being renewed"),
 )
-"""Most errors are a task's own text, so these match only at the start. text_conditions.py has a versioned copy."""
-
-_QUOTING_PREFIXES: Final = ("completion was rejected: ", "it cannot move to its task's queue: ")
-"""The beginnings of the job errors that quote a rejection."""
+"""Most errors are a task's own text, so these match only at the start. The error filter must find each of them:
+see commands/text_conditions.py.
+"""
 
 _MESSAGES: Final = (
     # Schedule histories
@@ -84,7 +83,7 @@ _MESSAGES: Final = (
 
 
 def reword_job_error(error: str) -> str:
-    return _replace_phrases(_MESSAGES if error.startswith(_QUOTING_PREFIXES) else _JOB_ERRORS, error)
+    return _replace_phrases(_JOB_ERRORS, error)
 
 
 def reword_message(message: str) -> str:

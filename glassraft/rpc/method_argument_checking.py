@@ -34,7 +34,7 @@ class DeferredResponse[T](NamedTuple):
     """A function that starts the work which completes `future`. Nothing happens until it is called."""
 
 
-def _coerce_int(value: Any) -> int | None:
+def coerce_int(value: Any) -> int | None:
     """Convert a whole double or a decimal string to an int, or return None. Clients send these above 2^31."""
     if type(value) is float and value.is_integer() and abs(value) <= 2**53:
         return int(value)
@@ -62,7 +62,7 @@ class _XmlRpcType:
 
 
 _XMLRPC_TYPES: Mapping[type, _XmlRpcType] = {
-    int: _XmlRpcType("int", _coerce_int, "an int (or a double with an integer value, or a string of decimal digits)"),
+    int: _XmlRpcType("int", coerce_int, "an int (or a double with an integer value, or a string of decimal digits)"),
     float: _XmlRpcType("double", _coerce_double, "a double"),
     bool: _XmlRpcType("boolean", _no_coercion, "a boolean"),
     str: _XmlRpcType("string", _no_coercion, "a string"),

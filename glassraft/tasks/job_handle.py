@@ -75,7 +75,7 @@ class Job[R](JobId):
     _queue: "JobQueue"
 
     @classmethod
-    def of(cls, queue: "JobQueue", id: str, how: str = "") -> "Job[R]":
+    def of(cls, queue: "JobQueue", id: str, how: str = "") -> Job[R]:
         """Create a handle without checking that the job exists. Applications normally use `JobQueue.job`.
 
         Args:

@@ -55,7 +55,7 @@ class WireJob(NamedTuple):
     """Whether its `on_conflict` does anything but return the job that holds its key."""
 
 
-def encode_jobs(specs: Iterable[JobSpec | WireJob]) -> list[WireJob]:
+def encode_jobs(specs: Iterable[JobSpec]) -> list[WireJob]:
     """Convert specs with the current trace context, each before the next is read: a generator may reuse its values."""
     trace = get_trace_context()
     return [encode_job(spec, trace) for spec in specs]
