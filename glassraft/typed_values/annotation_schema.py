@@ -8,7 +8,7 @@ from pydantic import EncodedBytes, EncodedStr
 
 _VALIDATORS_OF_RAW_INPUT: Final = ("function-before", "function-plain", "function-wrap")
 
-type ExtraKeyRule = Literal["as declared", "reject all", "allow new fields"]
+type ExtraKeyRule = Literal["as declared", "reject all", "delete ignored", "allow new fields"]
 """The treatment of keys that a type does not declare. A key is a new field if the type's own fields are all there."""
 
 

@@ -11,6 +11,7 @@ import sys
 from collections import OrderedDict
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
+from copy import deepcopy
 from enum import Enum
 from types import NoneType
 from typing import Any, Final, get_args
@@ -76,7 +77,7 @@ class ValueCodec:
         with _rejecting():
             if _is_plain_json(value):
                 received = self._check_plain_json(value, is_text=False)
-                return self._write(value, received) if self._has_ignored_keys(value, received) else value
+                return self._drop_ignored_keys(value, received) if self._has_ignored_keys(value, received) else value
             value = replace_parts(value, self._make_readable, in_fields=self._schema.has_iterators)
             return self._convert_exactly(value) if "numpy" in sys.modules else self._convert(value)
 
@@ -128,6 +129,16 @@ class ValueCodec:
         except ValueChanged:
             return True
         return False
+
+    def _drop_ignored_keys(self, value: Any, received: Any) -> Any:
+        """Return a JSON value without the keys that its type ignores. Serialize it only if a validator needs them."""
+        rest = deepcopy(value)
+        check_nothing_lost(rest, received, self._schemas["delete ignored"])
+        with suppress(Exception):  # A validator may raise anything for a missing key.
+            check_unchanged(received, self._validate_json(rest), self._schema)
+            if not self._has_ignored_keys(rest, received):
+                return rest
+        return self._write(value, received)
 
     def _convert_exactly(self, value: Any) -> Any:
         """Convert a value that may contain NumPy's 64-bit integers, which pydantic would round."""
@@ -188,8 +199,16 @@ class ValueCodec:
         check_unchanged(value, self._validate_json(stored), self._schema)
         if self._schema.has_fields:
             mark_unset_fields(stored, value, self._schema)
-        if self._schema.has_sets:
-            _sort_sets(stored, value, self._schema)
+        return self._sort_sets_if_safe(stored, value) if self._schema.has_sets else stored
+
+    def _sort_sets_if_safe(self, stored: Any, value: Any) -> Any:
+        """Return a JSON form with sorted sets, unless a custom serializer has given their order a meaning."""
+        ordered = deepcopy(stored)
+        _sort_sets(ordered, value, self._schema)
+        if ordered != stored:
+            with suppress(Exception):
+                check_unchanged(value, self._validate_json(ordered), self._schema)
+                return ordered
         return stored
 
     def _validate_json(self, stored: Any) -> Any:
@@ -215,7 +234,7 @@ def _sort_sets(stored: Any, value: Any, schema: AnnotationSchema) -> None:
 
     walk(stored, value, collect, schema, skips_scalars=True)
     for each in reversed(lists):
-        each.sort(key=to_json)
+        each.sort(key=lambda item: (item, b"") if type(item) in (int, float) else (0, to_json(item)))
 
 
 @contextmanager

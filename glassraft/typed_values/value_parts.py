@@ -199,6 +199,9 @@ def _pair_with_fields(
             f"has the keys {_SHORT_REPR.repr(undeclared)}, which {kind} does not declare: declare or omit them, or "
             'configure the type with extra="ignore" if they may be dropped'
         )
+    if schema.extra_key_rule == "delete ignored" and isinstance(given, dict):
+        for key in undeclared:
+            del given[key]
     return pairs
 
 

@@ -6,9 +6,22 @@ import subprocess
 import sys
 from contextlib import nullcontext
 from datetime import date
+from typing import Annotated
 
 import pytest
-from pydantic import BaseModel, ConfigDict, computed_field, model_validator, with_config
+from pydantic import (
+    AfterValidator,
+    BaseModel,
+    BeforeValidator,
+    ConfigDict,
+    Field,
+    PlainSerializer,
+    SecretStr,
+    TypeAdapter,
+    computed_field,
+    model_validator,
+    with_config,
+)
 from pydantic.alias_generators import to_camel
 from typing_extensions import TypedDict
 
@@ -16,6 +29,7 @@ from glassraft import AsyncJobQueue, BadArgument, JobQueue, current_job, task
 from glassraft.cli import main, options
 from glassraft.tasks.typed_calls import TASKS_BY_NAME
 from glassraft.testing import drain
+from glassraft.typed_values.value_codec import ValueCodec
 from tests.support.scripts import ROOT
 from tests.tasks.typed_codecs import make_codec, send_argument
 
@@ -141,3 +155,25 @@ def test_lazy_import_breaks_the_cycle_between_a_model_and_its_task(first, tmp_pa
     script = f"import {first}, orders; print(orders.ship.spec(orders.Order(parcels=2))['args'])"
     process = subprocess.run([sys.executable, "-c", script], cwd=tmp_path, capture_output=True, text=True)
     assert process.stdout == "[{'parcels': 2}]\n", process.stderr
+
+
+def test_dropping_an_ignored_key_changes_nothing_else():
+    class Event(BaseModel, extra="ignore"):
+        amount: Annotated[float, AfterValidator(lambda cents: cents / 100)]
+        token: SecretStr
+        card: str = Field("", exclude=True)
+
+    declared = {"amount": 995, "token": "t", "card": "4242"}
+    given = {**declared, "new": 1}
+    assert ValueCodec(TypeAdapter(Event)).encode(given) == declared
+    assert "new" in given
+
+
+def test_set_is_sorted_only_if_its_order_has_no_meaning():
+    mask = Annotated[
+        set[int],
+        BeforeValidator(lambda days: {n for n, is_set in enumerate(days) if is_set} if type(days) is list else days),
+        PlainSerializer(lambda days: [n in days for n in range(3)]),
+    ]
+    assert ValueCodec(TypeAdapter(mask)).encode({0}) == [True, False, False]
+    assert ValueCodec(TypeAdapter(set[int])).encode({16, 2, 1}) == [1, 2, 16]
