@@ -48,3 +48,21 @@ def test_release_is_repeated_without_the_calls_for_an_older_node(monkeypatch):
         monkeypatch.setattr(queue._transport, "call", call)
         assert queue.release_many([("j", 1, 0, "", False, False, False, False, [7])]) == [{"ok": True}]
         assert call.call_args.args[1] == '[["j",1,0,""]]'
+
+
+def test_snoozed_job_with_new_arguments_need_not_repeat_its_calls():
+    @task
+    def publish(version):
+        current_job().submit_on_success("notify", version, delay=3_600)
+        if version == 1:
+            raise Snooze(3_600)
+
+    with JobQueue.embedded() as queue:
+        job = queue.submit(publish, 1)
+        drain(queue)
+        queue.update(job, delay=0, args=[2])
+        drain(queue)
+        assert (job.state, [each["args"] for each in queue.list(task="notify", full=True)["jobs"]]) == (
+            "succeeded",
+            [[2]],
+        )

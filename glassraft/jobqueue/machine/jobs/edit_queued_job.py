@@ -7,6 +7,7 @@ from dataclasses import dataclass
 
 from glassraft.jobqueue.machine.jobs import unique_keys
 from glassraft.jobqueue.machine.schema import TIMER_KIND_JOB_DEADLINE, TIMER_KIND_JOB_START
+from glassraft.jobqueue.machine.state_machine_versions import STATE_MACHINE_V13
 from glassraft.jobqueue.machine.store import Job, Store
 from glassraft.jobqueue.payload_checksums import arguments_checksum, read_arguments
 from glassraft.jobqueue.states import READY, SCHEDULED, STATE_OF_NONEXISTENT_JOB, WAITING
@@ -51,6 +52,8 @@ def apply_changes(store: Store, job: Job, changes: JobChanges, event: str = "upd
         size, checksum = len(args) + len(kwargs), arguments_checksum(job.id, job.task, args, kwargs)
         store.write_rows("job changed", [(after, job.queue, changes.priority, at_ms, size, n, job.id)])
         store.write_rows("arguments changed", [(checksum, changes.args, changes.kwargs, job.id)])
+        if store.is_version_at_least(STATE_MACHINE_V13):  # The job now does other work, with other follow-up jobs.
+            store.write_rows("job pending calls", [(None, job.id)])
     if job.state == SCHEDULED:
         store.write_rows("due done", [(job.at_ms, TIMER_KIND_JOB_START, job.id)])
         store.invalidate_next_timer_cache()
