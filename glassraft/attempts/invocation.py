@@ -5,6 +5,7 @@ run tasks through `run_task` or `run_task_async`.
 """
 
 import inspect
+import json
 import logging
 import os
 import pickle
@@ -27,6 +28,7 @@ from glassraft.attempts.pending_calls import LOST_CALLS_MESSAGE, has_lost_calls,
 from glassraft.attempts.process_hooks import has_awaited_process_hook
 from glassraft.attempts.repeated_cancellation import await_despite_repeated_cancellation
 from glassraft.errors import BadArgument
+from glassraft.jobqueue.canonical_json import encode_in_order
 from glassraft.jobqueue.validators import MAX_ERROR_BYTES, MAX_TRACEBACK_BYTES, TooLarge, encode_payload
 from glassraft.tasks import exception_groups
 from glassraft.tasks.exception_groups import find_decisive_error, unwrap_snooze_or_cancel
@@ -160,8 +162,12 @@ def ensure_picklable(outcome: AttemptOutcome) -> AttemptOutcome:
         return AttemptOutcome(False, error=f"completion was rejected: {error}"[:MAX_ERROR_BYTES], retry=False)
 
 
-def _encode_for_worker(spec: JobSpec | WireJob) -> JobSpec | WireJob:
-    """Encode a follow-up job. One that names a typed task which only the worker has imported must keep its objects."""
+def _encode_for_worker(spec: Mapping[str, Any]) -> JobSpec | WireJob:
+    """Encode a follow-up job, unless it may need the defaults or the types of a task that only the worker knows."""
+    if spec["task"] not in TASKS:
+        with suppress(BadArgument):
+            copy: JobSpec = json.loads(encode_in_order(spec))
+            return copy
     try:
         return encode_job(spec)
     except BadArgument:

@@ -83,3 +83,13 @@ def test_objects_that_cannot_be_sent_are_rejected_with_the_name_of_the_task(valu
     outcome = send({"task": "remote_report", "args": [date(2100, 1, 1), value]})
     assert (outcome.ok, outcome.retry) == (False, False)
     assert "task 'remote_report'" in outcome.error
+
+
+def test_job_gets_the_defaults_of_a_task_that_only_the_worker_knows() -> None:
+    outcome = send({"task": "mail_in_worker", "delay": 5})
+
+    @task(queue="mail")
+    def mail_in_worker() -> None: ...
+
+    job = json.loads(encode_job(*outcome.submit).text)
+    assert (job["queue"], job["delay_ms"]) == ("mail", 5_000)
