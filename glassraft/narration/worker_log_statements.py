@@ -1,4 +1,4 @@
-"""The sentences of a worker's log, worker-N.log. Like the nodes' logs, it has no arguments, results or errors."""
+"""The sentences of a worker's log, launcher-wN.log. Like the nodes' logs, it has no arguments, results or errors."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass

@@ -123,7 +123,7 @@ class LocalWorkers:
                 case "start":
                     worker.start()
                 case "kill":
-                    worker.kill()
+                    worker.kill(as_host_failure=True)
                 case "pause":
                     worker.process.pause()
                 case "resume":
@@ -164,7 +164,7 @@ class LocalWorkers:
         name = f"w{number}"
         command = [*self._command, "--name", name]
         if self._config.log_events:
-            self._log_paths[name] = self._config.folders.logs / f"worker-{number}.log"
+            self._log_paths[name] = self._config.folders.logs / f"launcher-w{number}.log"
             command += ["--log-file", str(self._log_paths[name])]
         process = ManagedProcess(
             name,

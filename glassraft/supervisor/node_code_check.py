@@ -49,5 +49,5 @@ def needs_trial() -> bool:
         files = find_source_files().values()
         directories = {file.parent for file in files}  # They show that a file was renamed or deleted.
         return any(path.stat().st_mtime > tried_at for path in (NODE_SCRIPT, *files, *directories))
-    except FileNotFoundError:
+    except OSError:
         return True

@@ -72,7 +72,7 @@ class ManagedProcess:
         spawner: The thread that starts the process.
         ready: Pattern of the output line that marks the process as ready. If None, it is ready once spawned.
         shows_ready_line: Whether that line is passed to `on_line` too.
-        includes_descendants: Whether a kill or a pause also reaches the descendants in other process groups.
+        includes_descendants: Whether a pause also reaches the descendants in other process groups.
         on_status: Called with each new status, in order. It must not call the methods that change the status.
         on_exit: Called with a `ProcessExit` after each exit.
         on_line: Called with the process's name and each other line of stdout.
@@ -176,13 +176,16 @@ class ManagedProcess:
             if self._ready_pattern is None:
                 self._mark_ready()
 
-    def kill(self) -> None:
+    def kill(self, *, as_host_failure: bool = False) -> None:
         """Kill the process (SIGKILL or TerminateProcess) and wait until it has exited.
+
+        Args:
+            as_host_failure: Whether to kill its descendants in other process groups too.
 
         Raises:
             SupervisorError: The process is not alive.
         """
-        self._request_exit("killed", ChildProcess.kill).wait()
+        self._request_exit("killed", lambda child: child.kill(as_host_failure=as_host_failure)).wait()
 
     def announce_group_stop(self) -> None:
         """Notify the process, if it is alive, that it is about to be stopped together with the others."""
@@ -364,11 +367,11 @@ class AutoRestartingProcess:
             self._schedule_restart()
             return self._delay_s
 
-    def kill(self) -> None:
+    def kill(self, *, as_host_failure: bool = False) -> None:
         """Disable restarts and kill the process."""
         self.disable_restarts()
         with suppress(SupervisorError):  # it has already exited
-            self.process.kill()
+            self.process.kill(as_host_failure=as_host_failure)
 
     def disable_restarts(self) -> None:
         with self._lock:

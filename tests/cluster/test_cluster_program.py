@@ -77,11 +77,11 @@ def test_invalid_number_of_workers_is_rejected(monkeypatch, capsys, options, err
 def test_fresh_deletes_the_workers_logs(make_config, monkeypatch):
     config = make_config(1)
     config.make_folders()
-    for name in ("worker-1.log", "worker-12.3.log", "worker-notes.log"):
+    for name in ("launcher-w1.log", "launcher-w12.3.log", "worker-1.log"):
         (config.folders.logs / name).touch()
     monkeypatch.setattr(sys, "argv", ["cluster.py", "--config", str(config.path), "--fresh"])
     cluster.prepare_cluster(cluster.parse_arguments())
-    assert [path.name for path in config.folders.logs.iterdir()] == ["worker-notes.log"]
+    assert [path.name for path in config.folders.logs.iterdir()] == ["worker-1.log"]
 
 
 @pytest.mark.lengthy

@@ -94,7 +94,7 @@ def test_added_worker_avoids_the_names_of_others_up_to_the_limit(
     workers = make_supervisor(worker=WORKER).workers
     workers.start_all()
     assert workers.add({"w1", "w3"}) == "w4"
-    assert workers.log_path("w4") == config.folders.logs / "worker-4.log"
+    assert workers.log_path("w4") == config.folders.logs / "launcher-w4.log"
     assert workers.log_path("w3") is None
     with pytest.raises(SupervisorError, match="the limit is 3 workers"):
         workers.add()
@@ -119,7 +119,17 @@ def busy(make_supervisor: MakeSupervisor) -> Iterator[tuple[Supervisor, list[int
     supervisor.workers.start_all()
     eventually(lambda: len(pids) == 2)
     yield supervisor, pids["w1"], pids["w2"]
+    for name in pids:
+        supervisor.workers[name].kill(as_host_failure=True)
+
+
+@on_posix
+def test_stopping_the_cluster_spares_a_process_that_a_task_has_detached(busy) -> None:
+    supervisor, first, second = busy
     supervisor.kill_all()
+    for _, detached in (first, second):
+        assert is_running(detached)
+        os.kill(detached, signal.SIGKILL)
 
 
 @on_posix

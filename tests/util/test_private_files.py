@@ -188,7 +188,7 @@ def test_doctor_reports_public_files_with_a_command_that_closes_them(public):
         "data/node-1.raft.db",
         "data/damaged/node-1-x/node-1.queue.db",
         "logs/node-1.log",
-        "logs/worker-1.log",
+        "logs/launcher-w1.log",
         "my tls/node-1.key",
     ):
         (public / name).parent.mkdir(parents=True, exist_ok=True)
