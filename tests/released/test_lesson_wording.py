@@ -14,6 +14,7 @@ from glassraft.learning.__main__ import run_remaining_lesson_steps
 from glassraft.learning.course import read_lesson_parts
 from glassraft.learning.playground_runner import PlaygroundLessonRunner
 from glassraft.simulation.scenario import TranscriptBlock, parse_transcript, run_transcript, to_current_wording
+from tests.raft.cluster import run_scenario
 from tests.released.archives import extract
 
 pytestmark = pytest.mark.thorough
@@ -58,3 +59,11 @@ def test_every_released_line_translates_to_the_line_that_is_printed_now(lessons:
 )
 def test_messages_that_no_released_lesson_prints_are_translated(released: str, current: str) -> None:
     assert to_current_wording(f"n1 -> n2 {released}") == f"n1 -> n2 {current}"
+
+
+@pytest.mark.parametrize(
+    "ending", ["take w1 n1; release; heartbeat n1; complete w1 n1", "release; heartbeat n1; crash w1"]
+)
+def test_script_of_0_11_plays_although_a_crashed_worker_awaits_a_claim(ending: str) -> None:
+    start = "cluster 3 leader=n1; propose n1 a; propose n1 b; take w1 n1; hold n1 -> *; take w1 n1; crash w1"
+    assert run_scenario(f"{start}; {ending}".replace("; ", "\n")).nodes[1].server.commit_index >= 5

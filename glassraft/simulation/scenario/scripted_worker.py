@@ -30,7 +30,7 @@ class WorkerRequest(NamedTuple):
 
 @dataclass(slots=True)
 class ScriptedWorker:
-    """One process of a worker. A restart replaces it, so that it gets no responses to earlier requests."""
+    """One process of a worker. `restart` replaces it, so that it gets no responses to earlier requests."""
 
     name: str
     state: WorkerProcessState = "running"

@@ -66,6 +66,9 @@ def _control_worker(
     match operation, worker.state:
         case "restart", "killed":
             return _start_process(scenario, worker.name)
+        case "kill", "killed":  # Earlier releases allowed this.
+            worker.attempt = None
+            return
         case "kill", "running" | "paused":
             worker.state = "killed"
             worker.attempt = None  # The queue notices nothing until the job's lease expires.
@@ -128,9 +131,12 @@ def claim_jobs(scenario: "Scenario", args: list[str]) -> None:
     jobs = parse_positive_int(options.get("jobs", "1"), "jobs")
     arguments = commands.check_claim_jobs_command(name, [DEFAULT_QUEUE], jobs, _parse_lease_ms(options))
     [node] = scenario.running(args[1:2])
-    if name not in scenario.workers or scenario.workers[name].state == "killed":
+    if name not in scenario.workers:
         _start_process(scenario, name)
     worker = scenario.workers[name]
+    if worker.state == "killed":  # Scripts of earlier releases rely on the response to an earlier claim arriving.
+        scenario.world.record_worker_event(name, "start")
+        worker.state = "running"
     _require_not_paused(worker)
     client = scenario.person(name)
     client.prepare_job_claim()
