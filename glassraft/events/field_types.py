@@ -25,7 +25,7 @@ LinkFaultRow = tuple[int, int, int, int]
 CauseRow = tuple[int, int, str, str]
 AttemptRow = tuple[int, int]
 MoveRow = tuple[int | str, str, str]
-ClaimRow = tuple[int, int, int, int]
+type ClaimRow = tuple[int, int, int, int]  # A plain alias would equal `LinkFaultRow`.
 RenewalRow = tuple[int, str, int, int, int, Sequence[str]]
 
 
@@ -74,6 +74,7 @@ class FieldValueType:
 @functools.cache
 def build_type_check(annotation: Any) -> TypeCheck:
     """Return a function that checks a parsed JSON value. Inspecting the annotation for every value would be slow."""
+    annotation = getattr(annotation, "__value__", annotation)  # It may be a `type` alias.
     origin = get_origin(annotation)
     arguments = get_args(annotation)
     if annotation is ReplayedRepair:

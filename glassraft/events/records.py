@@ -388,9 +388,9 @@ class Rejected(AttemptEvent, name="rejected"):
 
 
 class Payment(AttemptEvent, name="payment"):
-    """An attempt of a sample task reported its ledger, in the progress note `payments=N` or `payments=N skipped=1`.
+    """An attempt of a sample task reported its ledger, in the progress note `demo ledger: payments=N`.
 
-    No other progress note is logged.
+    An attempt that paid nothing adds `skipped=1`. No other progress note is logged.
     """
 
     count: Annotated[int, "the number of payments that the ledger has for this job"]

@@ -3,7 +3,7 @@
 import re
 from typing import Final, NamedTuple
 
-_NOTE_PATTERN: Final = re.compile(r"payments=([0-9]{1,9})( skipped=1)?")
+_NOTE_PATTERN: Final = re.compile(r"demo ledger: payments=([0-9]{1,9})( skipped=1)?")
 
 
 class PaymentNote(NamedTuple):
@@ -14,7 +14,7 @@ class PaymentNote(NamedTuple):
 
 
 def format_payment_note(count: int, *, skipped: bool) -> str:
-    return f"payments={count} skipped=1" if skipped else f"payments={count}"
+    return f"demo ledger: payments={count} skipped=1" if skipped else f"demo ledger: payments={count}"
 
 
 def parse_payment_note(note: str) -> PaymentNote | None:

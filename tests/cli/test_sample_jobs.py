@@ -135,8 +135,8 @@ def test_sample_tasks_have_summaries_and_nap_returns_json() -> None:
 @pytest.mark.parametrize(
     ("task", "notes", "result"),
     [
-        (jobs.demo_payment, ["payments=1", "payments=2"], "paid 2 times"),
-        (jobs.demo_idempotent_payment, ["payments=1", "payments=1 skipped=1"], "paid once"),
+        (jobs.demo_payment, ["demo ledger: payments=1", "demo ledger: payments=2"], "paid 2 times"),
+        (jobs.demo_idempotent_payment, ["demo ledger: payments=1", "demo ledger: payments=1 skipped=1"], "paid once"),
     ],
 )
 def test_second_attempt_reports_the_ledgers_count_although_the_first_reported_nothing(task, notes, result) -> None:

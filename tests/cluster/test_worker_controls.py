@@ -57,13 +57,13 @@ def test_killed_workers_jobs_move_and_only_the_idempotent_one_pays_once(lecture:
     controls.perform_worker_operation("kill", "w2")  # Its long poll must claim nothing.
     plain, idempotent = submit(queue, "payment"), submit(queue, "idempotent_payment")
     for job in (plain, idempotent):
-        assert wait_for_note(queue, job, "payments=1", attempt=1)["worker"] == "w1"
+        assert wait_for_note(queue, job, "demo ledger: payments=1", attempt=1)["worker"] == "w1"
     controls.perform_worker_operation("restart", "w2")
     job_processes = descendants(cluster.supervisor.workers["w1"].process.pid)
     controls.perform_worker_operation("kill", "w1")
     eventually(lambda: not any(map(is_running, job_processes)))
-    assert wait_for_note(queue, plain, "payments=2", attempt=2)["worker"] == "w2"
-    assert wait_for_note(queue, idempotent, "payments=1 skipped=1", attempt=2)["worker"] == "w2"
+    assert wait_for_note(queue, plain, "demo ledger: payments=2", attempt=2)["worker"] == "w2"
+    assert wait_for_note(queue, idempotent, "demo ledger: payments=1 skipped=1", attempt=2)["worker"] == "w2"
     assert controls.can_perform_worker_operation("kill", "w1") == (False, "w1 is not running")
     assert {change.name: change.state for change in controls.take_worker_changes()} == {"w1": "killed", "w2": "running"}
     assert [(event.worker, event.kind) for event in read_recorded(cluster, records.WorkerProcess)] == [
@@ -78,10 +78,10 @@ def test_killed_workers_jobs_move_and_only_the_idempotent_one_pays_once(lecture:
 def test_resumed_worker_is_fenced_off_and_a_failing_job_then_succeeds(lecture: Lecture) -> None:
     cluster, controls, queue = lecture
     job = submit(queue, "payment")
-    first = wait_for_note(queue, job, "payments=1", attempt=1)
+    first = wait_for_note(queue, job, "demo ledger: payments=1", attempt=1)
     worker, token = first["worker"], first["history"][-1]["token"]
     controls.perform_worker_operation("pause", worker)
-    assert wait_for_note(queue, job, "payments=2", attempt=2)["worker"] != worker
+    assert wait_for_note(queue, job, "demo ledger: payments=2", attempt=2)["worker"] != worker
     controls.perform_worker_operation("resume", worker)
     rejection = f"rejects {worker}'s renewal of job {name_job(job, queue.cluster_id())}: token {token} is stale"
     eventually(lambda: rejection in controls.worker_log_path(worker).read_text("utf-8"))

@@ -138,7 +138,7 @@ def test_payment_is_recorded_once_per_attempt_with_a_valid_token(queue):
     queue.extend(*paid)
     queue.tick(30_000)
     second = queue.take_one(worker="w2")
-    for claim, note in ((first, "payments=7"), (second, format_payment_note(1, skipped=True))):
+    for claim, note in ((first, "demo ledger: payments=7"), (second, format_payment_note(1, skipped=True))):
         queue.execute_items("Complete", commands.check_complete_jobs_command([[*claim, None]], progress=[[None, note]]))
     assert queue.read_fields(records.Payment, "job worker token count skipped") == [
         (job, "w1", first[1], 1, False),
@@ -147,7 +147,15 @@ def test_payment_is_recorded_once_per_attempt_with_a_valid_token(queue):
 
 
 @pytest.mark.parametrize(
-    "note", ["secret", "payments=1 secret", "payments=1\n", "payments=\u0661", "payments=" + "9" * 99]
+    "note",
+    [
+        "secret",
+        "payments=4711",
+        "demo ledger: payments=1 secret",
+        "demo ledger: payments=1\n",
+        "demo ledger: payments=\u0661",
+        "demo ledger: payments=" + "9" * 99,
+    ],
 )
 def test_no_other_note_is_recorded(queue, note):
     queue.submit()

@@ -32,15 +32,17 @@ def run_examples(page: Path, directory: Path) -> dict[str, Any]:
     assert examples
     names: dict[str, Any] = {"__name__": "__main__"}
     opened: set[object] = set()
-    for example in examples:
-        example = re.sub(r'Queue\(("(\w+/)?config.json")?\)', "Queue.inline()", example)
-        example = re.sub(
-            r"from (mail_tasks import welcome|tasks import greet)\n", "", example
-        )  # an example above is that file
-        example = re.sub(r'"(\w+\.db)"', lambda match: repr(str(directory / match[1])), example)
-        exec(compile(example, page.name, "exec"), names)
-        opened |= {names.get("queue"), queue_choice.SOURCES.configured}
-    for queue in opened:
-        if isinstance(queue, JobQueue):
-            queue.close()
+    try:
+        for example in examples:
+            example = re.sub(r'Queue\(("(\w+/)?config.json")?\)', "Queue.inline()", example)
+            example = re.sub(
+                r"from (mail_tasks import welcome|tasks import greet)\n", "", example
+            )  # an example above is that file
+            example = re.sub(r'"(\w+\.db)"', lambda match: repr(str(directory / match[1])), example)
+            exec(compile(example, page.name, "exec"), names)
+            opened |= {names.get("queue"), queue_choice.SOURCES.configured}
+    finally:  # An example may skip the test.
+        for queue in opened:
+            if isinstance(queue, JobQueue):
+                queue.close()
     return names

@@ -42,7 +42,7 @@ def check_payment(statement: PaymentReported, truth: Truth) -> None:
     else:
         reports = Completion.all_from_command(entry.arguments)
     [(_, note)] = [each.progress for each in reports if each.job == job]
-    assert note == f"payments={statement.count}" + " skipped=1" * statement.skipped
+    assert note == f"demo ledger: payments={statement.count}" + " skipped=1" * statement.skipped
 
 
 @checks(WorkerChanged)

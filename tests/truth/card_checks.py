@@ -89,7 +89,9 @@ def _check_owner_and_payments(card: JobCard, changes: Sequence[TrueChange], trut
     owner = changes[-1].worker if card.state == "running" else None
     assert card.worker == owner or (card.worker is None and not _has_seen_everything(truth))
     if truth.history.setting == "playground":  # No other worker pays.
-        counts = [int(re.match(r"payments=(\d+)", note)[1]) for note in truth.payment_notes_of(card.id).values()]
+        counts = [
+            int(re.match(r"demo ledger: payments=(\d+)", note)[1]) for note in truth.payment_notes_of(card.id).values()
+        ]
         assert card.payment_count == max(counts, default=None)
     if card.follows_failure:
         ends = [each for each in changes if each.before == "running" and each.after not in ("running", "succeeded")]

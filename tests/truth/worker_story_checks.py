@@ -133,7 +133,7 @@ def check_past_rejection(event: said.PastRejection, truth: Truth) -> None:
 def check_first_payment(payment: said.PaymentMade, truth: Truth) -> None:
     job = find_changes(payment.job, truth)[-1]
     assert (job.after, job.worker) == ("running", payment.worker)
-    assert list(truth.payment_notes_of(job.job).values()) == ["payments=1"]
+    assert list(truth.payment_notes_of(job.job).values()) == ["demo ledger: payments=1"]
 
 
 @checks(said.PaymentRepeated)
@@ -141,7 +141,7 @@ def check_repeated_payment(payment: said.PaymentRepeated, truth: Truth) -> None:
     changes = find_changes(payment.job, truth)
     assert _find_setback(changes).cause in EXPIRY_CAUSES
     note = truth.payment_notes_of(changes[0].job)[_find_claim(changes).log_index]
-    assert note == f"payments={payment.count}" + " skipped=1" * payment.is_skipped
+    assert note == f"demo ledger: payments={payment.count}" + " skipped=1" * payment.is_skipped
     assert payment.is_skipped or payment.count > 1
     assert payment.attempt in (None, changes[-1].failures + 1)
 
