@@ -35,18 +35,7 @@ html_search_scorer = str(DOCS / "_ext" / "search_scorer.js")
 html_static_path = ["_static"]
 html_css_files = ["site.css"]
 templates_path = ["_templates"]
-html_context = {
-    "redirects": {
-        "index": root_doc,
-        "docs/reference": "docs/reference/options",
-        "docs/how-to/asyncio": "docs/how-to/submit-jobs",
-        "docs/how-to/fastapi": "docs/how-to/web-frameworks",
-        "docs/how-to/flask": "docs/how-to/web-frameworks",
-        "docs/how-to/gunicorn": "docs/how-to/web-frameworks",
-        "docs/how-to/why-not-running": "docs/troubleshooting",
-    }
-}
-html_additional_pages = dict.fromkeys(html_context["redirects"], "redirect.html")
+html_additional_pages = {"index": "redirect.html"}  # The front page is docs/index.html.
 
 PAGES_OUTSIDE_NAVIGATION = ("README", "logs/README")
 """Pages that other pages link to, but that need no entry in a toctree."""

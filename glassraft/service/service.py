@@ -221,8 +221,7 @@ class NodeService:
         - `members`: each initial member's `host:port`, by ID
         - `seeds`: for each node contacted so far, the random string that it chose at startup
         - `backup`: the SHA-256 of the backup being restored, or empty
-        - `version`: the latest state machine version that the node supports, or 3 if absent; the cluster starts at the
-          lowest
+        - `version`: the latest state machine version that the node supports; the cluster starts at the lowest
         - `raft`: only on a node that runs a Raft from the lab (docs/lab-cluster.md): its name, which must match on all
           nodes
 
