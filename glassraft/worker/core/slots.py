@@ -1,4 +1,9 @@
-"""A worker's slots, and the buffer of prefetched jobs that wait for them."""
+"""A worker's slots, and the buffer of prefetched jobs that wait for them.
+
+The whole buffer is released if its claim took more than a second or a third of the lease, when the worker stops, and at
+its next claim after it was asked to be quiet. A job that is late inside an executor or a blocked event loop does not
+run either. Dask checks that with its own host's clock.
+"""
 
 import math
 from collections import deque

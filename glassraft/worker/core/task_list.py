@@ -2,6 +2,14 @@
 
 The leader then withholds the jobs of other tasks, unless no worker can run them. The list omits the tasks of pools that
 are unusable (readiness.py), so it must be sent again when such a pool recovers.
+
+Withholding has these limits:
+
+- If more than 256 withheld jobs are at the front of a fair queue, the worker alternates only between the partitions of
+  the next 1,000 jobs.
+- If their processes do not start and no other worker can run them, they occupy free slots for five seconds at a time.
+  While the remaining sync processes work through a backlog, async jobs wait their turn.
+- If the separate process for suspect async jobs fails twice, they share the ordinary one until it starts.
 """
 
 from glassraft.worker.core.actions import SendKnownTasks, Step

@@ -1,4 +1,9 @@
-"""Decoding of the messages from a job process, which may contain the application's objects."""
+"""Decoding of the messages from a job process, which may contain the application's objects.
+
+A job process sends a follow-up job's arguments as objects if it cannot encode them as JSON. A worker that cannot import
+their classes kills the job process and logs the cause, and the attempt counts as a crash. On Dask, the attempt fails
+with that cause.
+"""
 
 import pickle
 from typing import Any
