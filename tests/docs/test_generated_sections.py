@@ -11,8 +11,6 @@ from itertools import groupby
 
 import pytest
 
-import glassraft
-from glassraft import GlassraftError
 from glassraft.cli import exit_codes
 from glassraft.cli.format.cluster import format_setting_value
 from glassraft.gui.controllers.key_bindings import KEY_BINDINGS, KeyBinding
@@ -133,17 +131,6 @@ def code_block(text: str) -> Sequence[str]:
     return ["```text", *text.splitlines(), "```"]
 
 
-def errors_tree(error: type[GlassraftError] = GlassraftError, depth: int = 0) -> Sequence[str]:
-    """Return `error` and its public subclasses as a nested Markdown list."""
-    for name in glassraft.__all__:
-        getattr(glassraft, name)
-    lines = [f"{'  ' * depth}- [`{error.__name__}`](api.md#exception-{error.__name__.lower()})"]
-    public = [each for each in error.__subclasses__() if each.__name__ in glassraft.__all__]
-    for each in sorted(public, key=lambda each: each.__name__):
-        lines += errors_tree(each, depth + 1)
-    return lines
-
-
 SECTION_GENERATORS: dict[tuple[str, str], Callable[[], Sequence[str]]] = {
     ("config.md", "keys"): option_reference.config_keys_table,
     ("reference/cli.md", "commands"): option_reference.commands_table,
@@ -151,7 +138,6 @@ SECTION_GENERATORS: dict[tuple[str, str], Callable[[], Sequence[str]]] = {
     ("reference/options.md", "states"): states_table,
     ("reference/options.md", "transitions"): transitions_table,
     ("reference/options.md", "settings"): settings_table,
-    ("reference/options.md", "errors"): errors_tree,
     ("reference/cli.md", "statuses"): lambda: code_block(exit_codes.HELP_EPILOG),
     **{
         ("reference/api.md", name): partial(api_reference.format_section, name)

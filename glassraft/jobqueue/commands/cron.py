@@ -1,7 +1,7 @@
 """Parsing of five-field cron expressions, and calculation of their next firing time in a time zone.
 
 The fields are minute, hour, day of month, month and day of week, as in cron(5). Daylight saving time is handled
-as follows (see also "Schedules" in docs/reference/options.md):
+as follows (see also docs/how-to/periodic-jobs.md):
 
 - With fixed hours, each time fires once: a skipped time when the clocks go forward, and a repeated time at its
   first occurrence.

@@ -1,6 +1,6 @@
 """The settings of a queue with their validators, and the weighted order in which a worker polls queues.
 
-docs/reference/options.md shows the same settings.
+docs/how-to/rate-limits.md shows the same settings.
 """
 
 from collections.abc import Callable, Mapping, Sequence
