@@ -1,6 +1,12 @@
 """The changes in the links' combined state, grouped into the lines of the simple view's list of past events.
 
 Both ends of a link report its faults, each in its own time, so one action of the user arrives as many reports.
+
+- Nodes record links and not clicks, so isolating a node that reaches only one other node can be listed as a cut between
+  the two.
+- A change is omitted if its events are missing, or arrive after those of a later change. A fault that began before the
+  window opened may lack some links.
+- A paused node applies link changes when it resumes, so they can be listed twice.
 """
 
 import math

@@ -3,6 +3,16 @@
 Like the narrator's sentences, they are collected by the model of the present, and their positions in the history select
 those of an earlier moment. The start of a cluster and failed elections are not notable.
 Submissions appear only in the complete list, and are retained separately so that they displace no other event.
+
+If space is short, the list drops the oldest events first, but keeps the latest link fault that is in force. The card
+with all events shows the newest that fit, and neither scrolls nor follows the cluster. Both have these limits:
+
+- The card indents an event under the previous action, which may not be its cause, as with a manually fired timer. The
+  list treats an event after 30 quiet seconds as unrelated.
+- Similar consecutive actions share a line, and only the card shows the votes that were denied between them.
+- Copies that arrive after the leader's kill are counted separately. The window notices a kill slightly late, so it may
+  count such a copy as an earlier one.
+- An unresponsive node is not listed if it responds within a second of being noticed.
 """
 
 import math

@@ -1,6 +1,17 @@
 """The lines about submissions on the card with all events. The short list never has them.
 
 They come from the nodes' events alone, so a replay has the same lines, whichever client has submitted.
+
+A line reports that a submission found no leader, was appended, was lost, or was committed as a job. Three or more
+similar lines in a row are merged. A full card drops these lines before other events, oldest first. It normally keeps
+the newest three, but may drop a whole series that includes a merged line, and every earlier submission.
+
+- A refusal names no request, so the card cannot say which job had waited.
+- A submission that finds no leader has no line in a playground, or if all nodes are dead.
+- The window skips some submissions of a long series, so a merged line may not name the latest job.
+- A killed leader may not have logged its last events. A submission can then lack its line, or its commit can be listed
+  after the kill.
+- If a broken rule gives a term two leaders, the card confuses their entries at the same index.
 """
 
 import math

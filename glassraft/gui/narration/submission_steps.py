@@ -2,6 +2,9 @@
 
 A step has the same words before and after it is ticked off, so the reader sets the pace. If the leader fails before the
 commit, a second list follows the entry and the client's retry.
+
+The list follows a retry only for the Submit button. Ten seconds after the submission, up to four events replace the
+steps. Those of an interrupted submission stay until the retry has its response and another fault or election follows.
 """
 
 from collections.abc import Sequence
