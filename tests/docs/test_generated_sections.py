@@ -18,15 +18,10 @@ from glassraft.gui.windows.playground import PlaygroundWindow
 from glassraft.jobqueue import states
 from glassraft.jobqueue.commands.cluster_settings import DEFAULTS, SETTING_DESCRIPTIONS, SETTING_RANGES
 from glassraft.lab import budgets
-from glassraft.lab.checks import find_check, run_check
-from glassraft.lab.verdict import ALL_STAGES
 from glassraft.rpc.xmlrpc_faults import FAULT_KIND_BY_NAME
 from glassraft.simulation.scenario.interpreter import format_command_help
 from glassraft.simulation.scenario.transcript import regenerate_transcript
 from tests.docs import api_reference, option_reference, performance_tables, wire_reference
-from tests.lab.mistakes import MISTAKES, Mistake
-from tests.lab.public_bugs import PUBLIC_BUGS
-from tests.lab.snapshot_mistakes import SNAPSHOT_MISTAKES
 from tests.support.scripts import ROOT
 
 EXAMPLE_SCENARIO = """\
@@ -96,28 +91,6 @@ def budgets_table() -> Sequence[str]:
     ]
 
 
-def mistake_row(mistake: Mistake) -> str:
-    return f"| {mistake.description} | `{mistake.check}` | [{mistake.source.title}]({mistake.source.url}) |"
-
-
-def mistakes_tables() -> Sequence[str]:
-    """Return a heading and a table for each stage."""
-    lines = []
-    for stage in ALL_STAGES:
-        lines += ["", f"## {stage.capitalize()}", "", "| Mistake | Check | Source |", "|---|---|---|"]
-        lines += [mistake_row(each) for each in MISTAKES + SNAPSHOT_MISTAKES if each.check.startswith(stage)]
-    return [*lines, ""]
-
-
-def public_bugs_table() -> Sequence[str]:
-    lines = ["| Bug | Check | Source | Reported rule |", "|---|---|---|---|"]
-    for bug in PUBLIC_BUGS:
-        failure, _ = run_check(bug.load(), find_check(bug.check), shrink=False)
-        assert failure is not None
-        lines.append(f"{mistake_row(bug)} {failure.rule} |")
-    return lines
-
-
 def keys_table(title: str, keys: Sequence[KeyBinding]) -> Sequence[str]:
     return [f"| Key | {title} |", "|---|---|", *(f"| `{key.label}` | {key.description} |" for key in keys)]
 
@@ -148,8 +121,6 @@ SECTION_GENERATORS: dict[tuple[str, str], Callable[[], Sequence[str]]] = {
     ("../README.md", "figures"): performance_tables.readme_table,
     **{("performance.md", name): generate for name, generate in performance_tables.GENERATORS_BY_SECTION.items()},
     ("lab.md", "budgets"): budgets_table,
-    ("lab-mistakes.md", "mistakes"): mistakes_tables,
-    ("lab-mistakes.md", "public-bugs"): public_bugs_table,
     ("reference/window.md", "keys"): lambda: keys_table("Action", KEY_BINDINGS),
     ("reference/window.md", "playground_keys"): playground_keys_table,
     ("wire.md", "faults"): faults_table,

@@ -2,6 +2,9 @@
 
 If a bug needs a mechanism that the reference lacks, such as pipelining or a backoff, its edits add a small version of
 that too. The sizes of windows and pages are chosen for the lab. No code is taken from the sources.
+
+Bugs that only resend entries needlessly are not planted, because they pass within the budgets. Examples are
+https://github.com/tikv/raft-rs/issues/555 and https://github.com/RedisLabs/raft/pull/104.
 """
 
 from tests.lab.mistakes import (
