@@ -1,10 +1,10 @@
 """A soak test of cluster operations on separate hosts: `python -m tests.multi_host_soak --minutes 60`.
 
-It needs Linux and root. Each host is a network namespace with its own address and disk, on which the commands of
-the guides in docs/how-to/ are run verbatim. Clients submit jobs and workers run them throughout. The
-cluster starts on the last release and is upgraded, secrets and TLS are enabled, a disk fills up, a host fails
-permanently and is replaced, and a backup is taken and restored. At the end, every acknowledged job must exist once
-and have had its effect once. This is not part of the test suite: run it before a release, and after changing how
+It needs Linux and root. Each host is a network namespace with its own address and disk, on which the commands of the
+guides in docs/how-to/ are run verbatim. Clients submit jobs and workers run them throughout, and no call may be
+rejected. The cluster starts on the last release and is upgraded, secrets and TLS are enabled, a disk fills up, a host
+fails permanently and is replaced, and a backup is taken and restored. At the end, every acknowledged job must exist
+once and have had its effect once. This is not part of the test suite: run it before a release, and after changing how
 clusters are operated.
 """
 

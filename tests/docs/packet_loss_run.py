@@ -1,7 +1,7 @@
-"""Run the experiments of the packet loss tutorial, and write the page with new tables and a new plot.
+"""Run the experiment of the packet loss tutorial, and write the page with a new table and a new plot.
 
 To replace the published page, run `python -m tests.docs.packet_loss_run --out docs/tutorials` on an idle host. It takes
-about 15 minutes.
+about 5 minutes.
 """
 
 import argparse
@@ -23,7 +23,8 @@ from tests.support.scripts import ROOT
 
 PAGE = ROOT / "docs" / "tutorials" / "packet-loss.md"
 RUNS = 3
-HEARTBEATS_MS = (50, 100, 200)
+CONTROL = "0"
+"""The loss whose row the table omits, because the performance page has the time of an ordinary submission."""
 
 
 def read_experiments() -> dict[str, str]:
@@ -43,24 +44,6 @@ def run_experiment(name: str, source: str, directory: Path) -> list[list[str]]:
         return list(csv.reader(file))
 
 
-def set_constants(source: str, **values: object) -> str:
-    for name, value in values.items():
-        source, count = re.subn(rf"^{name} = .*", f"{name} = {value}", source, flags=re.MULTILINE)
-        assert count == 1
-    return source
-
-
-def vary_heartbeat(source: str, directory: Path) -> list[list[str]]:
-    """Run the example at 30% loss with each heartbeat interval, and return the latencies."""
-    rows = []
-    for heartbeat_ms in HEARTBEATS_MS:
-        header, row = run_experiment(
-            "packet-loss", set_constants(source, VALUES=[30], HEARTBEAT_MS=heartbeat_ms), directory
-        )
-        rows.append([str(heartbeat_ms), *row[2:]])
-    return [["Heartbeat, ms", *header[2:]], *rows]
-
-
 def format_median_and_range(values: tuple[str, ...]) -> str:
     """Summarise an odd number of results, keeping their precision."""
     ordered = sorted(values, key=float)
@@ -76,7 +59,8 @@ def replace_table(page: Path, name: str, runs: list[list[list[str]]]) -> None:
     body = []
     for rows in zip(*(run[1:] for run in runs), strict=True):
         varied, *measured = zip(*rows, strict=True)
-        body.append([varied[0], *map(format_median_and_range, measured)])
+        if varied[0] != CONTROL:
+            body.append([varied[0], *map(format_median_and_range, measured)])
     lines += [f"| {' | '.join(row)} |" for row in (header, ["---"] * len(header), *body)]
     section = "\n".join(lines)
     pattern = rf"(<!-- {name}: .*? -->\n).*?(<!-- /{name} -->)"
@@ -91,11 +75,9 @@ def main(arguments: Sequence[str] | None = None) -> None:
     page.parent.mkdir(parents=True, exist_ok=True)
     page.write_bytes(PAGE.read_bytes())
     with tempfile.TemporaryDirectory() as directory:
-        experiments = read_experiments()
-        runs = [vary_heartbeat(experiments["packet-loss"], Path(directory)) for _ in range(RUNS)]
-        replace_table(page, "heartbeat", runs)
-        for name, source in experiments.items():
-            replace_table(page, name, [run_experiment(name, source, Path(directory)) for _ in range(RUNS)])
+        name = "packet-loss"
+        source = read_experiments()[name]
+        replace_table(page, name, [run_experiment(name, source, Path(directory)) for _ in range(RUNS)])
         shutil.copyfile(Path(directory, "results", "packet-loss.png"), page.with_suffix(".png"))
     print(f"wrote {page} and its plot")
 

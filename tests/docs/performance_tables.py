@@ -19,6 +19,8 @@ from tests.support.scripts import ROOT
 
 STORED_RUN_DIR = ROOT / "docs" / "evaluation"
 LINE_LENGTH = 120
+OMITTED_ROWS_BY_STEP = {"peers": ("memory of", "failover after", "control without")}
+"""The beginnings of rows whose quantity another table gives for Glassraft, by another method."""
 
 
 def read_rows(step: str) -> list[dict[str, str]]:
@@ -67,7 +69,8 @@ def step_table(step: str) -> Sequence[str]:
     """Return a step's table below its method."""
     section = tables.build_report_section(step, read_cells(step))
     headings, *rows = section.rows
-    table = format_table(headings, rows)
+    omitted = OMITTED_ROWS_BY_STEP.get(step, ())
+    table = format_table(headings, [row for row in rows if not row[0].startswith(omitted)])
     method = name_other_release(step) + section.text
     return [method.strip(), "", *table] if method else table
 

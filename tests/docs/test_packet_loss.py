@@ -1,6 +1,7 @@
 """Tests of examples/packet_loss.py and of the variation in its tutorial, with real clusters."""
 
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -8,11 +9,18 @@ from pathlib import Path
 
 import pytest
 
-from tests.docs.packet_loss_run import PAGE, read_experiments, run_experiment, set_constants
+from tests.docs.packet_loss_run import PAGE, read_experiments, run_experiment
 from tests.support.missing_packages import require_packages
 from tests.support.scripts import ROOT
 
 pytestmark = pytest.mark.thorough
+
+
+def set_constants(source: str, **values: object) -> str:
+    for name, value in values.items():
+        source, count = re.subn(rf"^{name} = .*", f"{name} = {value}", source, flags=re.MULTILINE)
+        assert count == 1
+    return source
 
 
 def run_shortened(name: str, directory: Path, values: list[int], **constants: int) -> list[list[float]]:
@@ -21,7 +29,8 @@ def run_shortened(name: str, directory: Path, values: list[int], **constants: in
     source = set_constants(read_experiments()[name], VALUES=values, **constants)
     header, *rows = run_experiment(name, source, directory)
     assert (directory / "results" / f"{name}.png").read_bytes().startswith(b"\x89PNG")
-    assert f"| {' | '.join(header)} |" in PAGE.read_text(encoding="utf-8")
+    if name == "packet-loss":  # The page has no table for the variation.
+        assert f"| {' | '.join(header)} |" in PAGE.read_text(encoding="utf-8")
     assert [int(row[0]) for row in rows] == values
     return [[float(cell) for cell in row[1:]] for row in rows]
 

@@ -1,4 +1,8 @@
-"""Benchmark adapter for PySyncObj, a Raft library for Python objects. Each node runs pysyncobj_node.py."""
+"""Benchmark adapter for PySyncObj, a Raft library for Python objects. Each node runs pysyncobj_node.py.
+
+PySyncObj has no client protocol, so that node adds an XML-RPC server. It turns off PySyncObj's batching, which would
+delay each call by 0.1 s.
+"""
 
 import sys
 import xmlrpc.client

@@ -2,6 +2,8 @@
 
 The trial remembers every acknowledged submission and result. It compares them with each job that a worker claims
 along the way, and at the end with the queue file of every node.
+
+The damaged node is used, scrubbed, restarted and made the leader. A trial also fails if a healthy node is repaired.
 """
 
 from collections.abc import Callable, Collection, Iterable
