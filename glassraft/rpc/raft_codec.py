@@ -2,6 +2,18 @@
 
 A call has the parameters of Figure 2, in the paper's order and spelling, followed by one struct of additional
 fields. A reply is one struct. Incoming messages are validated here, so `Server` receives only valid values.
+
+Besides the fields in docs/wire.md, some contexts and replies have:
+
+- `applied`, `digest`: the sender's applied index and its digest there, to detect divergence.
+- `machine`, `shortage`: in AppendEntries replies, as in `GetCluster`.
+- `needsSnapshot`: with `machine`, true if the sender has lost its queue although its log is complete.
+- `cannotCall`: in AppendEntries replies, true if the sender cannot connect to the leader. If a majority reports this,
+  the leader transfers leadership.
+- `lostBy`, `lostTerm`, `lostIndex`: in heartbeats, a node and an acknowledged entry that it has lost. Term 0 means
+  unknown.
+- `idleIndex`, `idleMs`: in heartbeats and RequestVote replies, a committed entry, and for how long a leader then had a
+  majority and nothing to commit. The next leader's no-op ages job leases by that time.
 """
 
 import json

@@ -44,6 +44,13 @@ METHODS_BY_SECTION = {
 }
 """The methods under each heading of each generated section."""
 
+SUMMARISED_METHODS = (
+    *("Founders", "Retire", "Rejoin", "ConfirmRepair"),
+    *("Entries", "SubmitSlowly", "HoldSubmission"),
+    *("TellModules", "TellProblem", "TellEnd"),
+)
+"""Methods that only Glassraft's own nodes, window and worker need. The page shows the first line of their help."""
+
 
 def format_methods(section: str) -> Sequence[str]:
     """Return each method's signature and its `system.methodHelp`, in which the paths of pages become links."""
@@ -53,6 +60,8 @@ def format_methods(section: str) -> Sequence[str]:
         for name in names.split():
             method = RpcMethod(name, METHODS[name])
             text = re.sub(r"docs/(([\w/-]+\.md)(#[\w-]+)?)", r"[\2](\1)", method.__doc__ or "")
+            if name in SUMMARISED_METHODS:
+                text = text.partition("\n")[0]
             lines += ["", f"#### `{method.format_signature()} -> {method.return_type}`", "", *text.splitlines()]
     return [*lines, ""]
 
