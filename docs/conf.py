@@ -37,8 +37,11 @@ html_css_files = ["site.css"]
 templates_path = ["_templates"]
 html_additional_pages = {"index": "redirect.html"}  # The front page is docs/index.html.
 
-PAGES_OUTSIDE_NAVIGATION = ("README", "logs/README")
-"""Pages that other pages link to, but that need no entry in a toctree."""
+PAGES_OUTSIDE_NAVIGATION = (
+    *("README", "logs/README"),
+    *("CONTRIBUTING", "glassraft/README", "docs/decisions", "docs/correctness", "docs/performance"),
+)
+"""Pages that other pages link to, but that the sidebar omits. The second line is for Glassraft's developers."""
 
 
 def mark_orphan(app: Sphinx, _doctree: object) -> None:
@@ -47,7 +50,7 @@ def mark_orphan(app: Sphinx, _doctree: object) -> None:
 
 
 def reveal_navigation(_app: Sphinx, _page: str, source: list[str]) -> None:
-    """Uncomment the toctrees of index.md. They are in a comment because GitHub would show them as code."""
+    """Uncomment a page's toctrees. They are in a comment because GitHub would show them as code."""
     source[0] = re.sub(r"^<!-- navigation\b.*?\n(.*?)^-->", r"\1", source[0], flags=re.DOTALL | re.MULTILINE)
 
 

@@ -48,6 +48,13 @@ def test_relative_links_and_anchors_resolve(page: Path) -> None:
         assert not anchor or anchor in anchors(linked_file), target
 
 
+@pytest.mark.parametrize("entrance", ["learn", "use"])
+def test_sidebar_has_the_reading_order_of_each_entrance(entrance: str) -> None:
+    listed = re.findall(r"^\d+\. \[.+?\]\((.+?)\.md\)", read_prose(ROOT / "docs" / f"{entrance}.md"), re.MULTILINE)
+    toctree = "\n".join([f"Overview <{entrance}>", *listed, "```"])
+    assert toctree in (ROOT / "docs" / "index.md").read_text(encoding="utf-8")
+
+
 def test_map_of_the_source_lists_every_package_once() -> None:
     source = ROOT / "glassraft"
     listed = re.findall(r"^\| `(\w+)` \|", read_prose(source / "README.md"), re.MULTILINE)
