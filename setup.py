@@ -1,6 +1,10 @@
 """Build step that copies the top-level scripts into the wheel, so that `glassraft node` can run node.py.
 
 All other packaging settings are in pyproject.toml.
+
+The wheel is not compiled. Compiling with mypyc would save CPU time, but compiled classes cannot have interpreted
+subclasses, and compiled constants are fixed. The simulator needs both, to break rules and to vary limits, so users
+would run code that differs from the tested code.
 """
 
 import shutil

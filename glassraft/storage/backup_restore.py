@@ -1,6 +1,10 @@
 """Creating a new node's files from a backup: the queue is copied first, and the Raft file once the cluster forms.
 
 node/bootstrap.py runs both steps, and jobqueue/machine/backup_restore.py adapts the queue's contents.
+
+A restored cluster's log starts at the current time in seconds * 2^20, and IDs keep the old cluster's offset. No ID or
+token is ever reused, whatever the old cluster did after the backup and however often it is restored. The cost is
+indexes of sixteen digits, which permanently reflect a first clock that was years ahead.
 """
 
 from contextlib import closing

@@ -14,6 +14,10 @@ process is killed and another program then checkpoints it.
 
 After a crash, the WAL still holds every page that differs from the checksum file, so a torn checkpoint is not
 mistaken for damage.
+
+Comparing tables between nodes would need a majority to say which copy is wrong, and could not protect a single node or
+an embedded queue. Checksums on every row would slow down each update. The cost of page checksums is that no other
+program may write to the file, and that a VACUUM can look like such a write.
 """
 
 import errno

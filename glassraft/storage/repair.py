@@ -7,6 +7,11 @@ node must leave the cluster and join it again, which glassraft/node/ arranges.
 
 A suspect file may be the best copy that is left. It stays in place, and is checked again at each start, until its
 replacement is verified or the node's removal is committed. salvage.py uses it if no node is above suspicion.
+
+A damaged Raft file is not patched. Protocol-aware recovery (Alagappan et al., FAST 2018) fetches single damaged entries
+from other nodes. That needs each entry's identity to be stored apart from the entry, which SQLite does not offer.
+Removal and rejoining need no new safety argument. The cost is a full copy, and a wait if the other voters are not a
+majority.
 """
 
 import shutil

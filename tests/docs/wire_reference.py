@@ -45,11 +45,15 @@ METHODS_BY_SECTION = {
 """The methods under each heading of each generated section."""
 
 SUMMARISED_METHODS = (
-    *("Founders", "Retire", "Rejoin", "ConfirmRepair"),
+    *("InstallSnapshot", "Founders", "Retire", "Rejoin", "ConfirmRepair"),
     *("Entries", "SubmitSlowly", "HoldSubmission"),
     *("TellModules", "TellProblem", "TellEnd"),
 )
 """Methods that only Glassraft's own nodes, window and worker need. The page shows the first line of their help."""
+
+
+OPTIMISATIONS_OF_TAKE = "The remaining parameters save commits, and a simple worker can omit them."
+"""The sentence with which the page ends the help of `Take`."""
 
 
 def format_methods(section: str) -> Sequence[str]:
@@ -62,6 +66,8 @@ def format_methods(section: str) -> Sequence[str]:
             text = re.sub(r"docs/(([\w/-]+\.md)(#[\w-]+)?)", r"[\2](\1)", method.__doc__ or "")
             if name in SUMMARISED_METHODS:
                 text = text.partition("\n")[0]
+            elif name == "Take":
+                text = text[: text.index(OPTIMISATIONS_OF_TAKE)] + f"{OPTIMISATIONS_OF_TAKE} See `system.methodHelp`."
             lines += ["", f"#### `{method.format_signature()} -> {method.return_type}`", "", *text.splitlines()]
     return [*lines, ""]
 

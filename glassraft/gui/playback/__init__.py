@@ -8,7 +8,7 @@ Slow motion does not replay workers' requests, bookkeeping or repeated failed el
 present under load. The timeline shows the whole of a recorded run, but 30 seconds of a running cluster at a time. The
 history is limited:
 
-- Before the last million events (about 40 MB), there is no rewinding and no card.
+- Before the last million events (about 40 MB), the window cannot rewind or show a card.
 - Before the last 2,000 descriptions of events, which a few hundred failed elections use up, the list of events is
   empty, and `[` finds only the moments when a node was killed or stopped.
 - Before a node's last 4,000 changes of role or term, its lane in the timeline is blank.

@@ -3,6 +3,9 @@
 A job holds its key from submission until it finishes, plus its `unique_for` period if it has one. The key has its
 own row, so it outlives a succeeded job that is deleted. Deleting any other job releases its key, so that the work
 can be submitted again.
+
+`unique_for` counts from the end of the job. An outbox keeps its rows for a fixed time after sending them. If the period
+counted from submission, a job that waited for a day could be submitted again a minute after it ran.
 """
 
 from collections.abc import Sequence
