@@ -12,7 +12,7 @@ from glassraft.jobqueue.states import RUNNING, SUCCEEDED, UNFINISHED_STATES
 from glassraft.util.plurals import format_count
 
 _JSON_STRING_OR_BRACKET_PATTERN: Final = re.compile(r'"(?P<text>(?:[^"\\]|\\.)*)"?(?P<colon>:)?|[\[\]{}]')
-_JSON_ESCAPE_PATTERN: Final = re.compile(r"(?:\\u[0-9a-f]{4})+|\\.")
+_JSON_ESCAPE_PATTERN: Final = re.compile(r"(?P<unicode>(?:\\u[0-9a-f]{4})+)|(?P<other>\\[^u])|\\\w*\Z")
 
 
 FAILED_ATTEMPT_EVENTS: Final = ("failed", "lease_expired", "timed_out")
@@ -41,9 +41,9 @@ def _format_keyword_arguments(preview: str) -> str:
 
 
 def _decode_unicode_escapes(json_prefix: str) -> str:
-    """Decode the Unicode escapes in a possibly truncated JSON string."""
+    """Decode the Unicode escapes in a possibly truncated JSON string, and omit an escape that is cut short."""
     return _JSON_ESCAPE_PATTERN.sub(
-        lambda match: _decode_utf16_escapes(match[0]) if match[0][1] == "u" else match[0], json_prefix
+        lambda match: _decode_utf16_escapes(match[0]) if match["unicode"] else match["other"] or "", json_prefix
     )
 
 

@@ -8,7 +8,12 @@ import re
 import string
 from typing import Final
 
-from glassraft.jobqueue.machine.state_machine_versions import STATE_MACHINE_V9, STATE_MACHINE_V10, STATE_MACHINE_V12
+from glassraft.jobqueue.machine.state_machine_versions import (
+    STATE_MACHINE_V9,
+    STATE_MACHINE_V10,
+    STATE_MACHINE_V12,
+    STATE_MACHINE_V13,
+)
 
 _ON_REQUEST: Final = "on request"
 _IS_CANCELLED_ON_REQUEST_SQL: Final = "error = 'cancelled by hand' OR error GLOB '*: cancelled by hand'"
@@ -54,6 +59,11 @@ _STRING_OR_LAYOUT_RE: Final = re.compile(
 )
 """A string, or the white space that formatting puts between two tokens. `[ ]` is not formatted JSON."""
 
+_STRING_OR_KEYWORD_RE: Final = re.compile(rf'{_JSON_STRING}|(?<![^,])(?P<name>[^][{{}}",=]+)=')
+_SCALAR_RE: Final = re.compile(r"[a-z0-9.+-]+")
+_CONTROL_ESCAPE_RE: Final = re.compile(r"\\\\|\\x(?P<code>[0189][0-9a-f]|7f)")
+r"""An escaped backslash, or a control character that a row shows as `\x1b` and JSON stores as `\u001b`."""
+
 
 def build_error_condition(text: str, version: int) -> tuple[str, list[str]]:
     """Return the condition that the error in a row of `jobs` contains text, and its parameters."""
@@ -71,7 +81,8 @@ def build_arguments_condition(text: str, version: int) -> tuple[str, list[str]]:
     """Return the condition that the arguments of a row of `jobs` contain text, and its parameters."""
     alternatives = []
     values = []
-    for spelling in sorted({*_list_json_spellings(text), *_list_compact_spellings(text, version)}):
+    spellings = _list_json_spellings(text) + _list_compact_spellings(text, version) + _list_row_spellings(text, version)
+    for spelling in sorted(set(spellings)):
         if version >= STATE_MACHINE_V9:
             marked = spelling.replace("\\\\", _BACKSLASH_MARK).replace("\\u", _UNICODE_MARK)
             alternatives.append(_CONTAINS_OUTSIDE_ESCAPE_SQL)
@@ -111,5 +122,43 @@ def _list_compact_spellings(text: str, version: int) -> list[str]:
     for opening in ("", '"'):
         if _JSON_EXCERPT_RE.fullmatch(opening + text):
             compact = _STRING_OR_LAYOUT_RE.sub(r"\1", opening + text).removeprefix(opening)
-            spellings.append(re.sub("[^ -~]", lambda match: json.dumps(match[0])[1:-1], compact).lower())
+            spellings.append(_to_lower_case_ascii(compact))
     return spellings
+
+
+def _list_row_spellings(text: str, version: int) -> list[str]:
+    """Return how an excerpt of a row in a list of jobs, such as `"a.png",width=80`, is stored.
+
+    It may begin or end inside a string. This reverses `format_argument_preview` in wording.py.
+    """
+    if version < STATE_MACHINE_V13:
+        return []
+    escaped = _CONTROL_ESCAPE_RE.sub(
+        lambda match: rf"\u00{match['code']}" if match["code"] else match[0], _to_lower_case_ascii(text)
+    )
+    return [
+        spelling.removeprefix(opening)
+        for opening in (("", '"') if '"' in text else ("",))
+        for spelling in _rewrite_keywords_as_json(opening + escaped)
+    ]
+
+
+def _rewrite_keywords_as_json(excerpt: str) -> list[str]:
+    """Return the JSON for an excerpt of a row. The name of an argument, and a number after it, must match whole."""
+    keywords = [match for match in _STRING_OR_KEYWORD_RE.finditer(excerpt) if match["name"]]
+    stored = _STRING_OR_KEYWORD_RE.sub(lambda match: f'"{match["name"]}":' if match["name"] else match[0], excerpt)
+    if not _JSON_EXCERPT_RE.fullmatch(stored):
+        return []
+    if not keywords:
+        return [stored]
+    last_value = excerpt[keywords[-1].end() :]
+    if not last_value:  # "customer=$ID" with an unset variable must not select every customer.
+        return []
+    spellings = [stored + end for end in ",}"] if _SCALAR_RE.fullmatch(last_value) else [stored]
+    if start := keywords[0].start():  # The comma before it may be where the positional arguments end.
+        spellings += [each[: start - 1] + "]{" + each[start:] for each in spellings]
+    return spellings
+
+
+def _to_lower_case_ascii(text: str) -> str:
+    return re.sub("[^ -~]", lambda match: json.dumps(match[0])[1:-1], text).lower()

@@ -89,6 +89,8 @@ def test_edited_wording_does_not_change_a_bulk_operation(queue: QueueDriver, mon
         (10, {"error": "Request"}, 0),
         (10, {"error": "On Request"}, 20),
         (10, {"error": "cancelled on"}, 20),
+        (12, {"arguments": 'soon…",page=2'}, 0),
+        (13, {"arguments": 'soon…",page=2'}, 20),
     ],
 )
 def test_bulk_operation_keeps_the_meaning_that_list_had_at_its_start(
@@ -96,7 +98,7 @@ def test_bulk_operation_keeps_the_meaning_that_list_had_at_its_start(
 ) -> None:
     monkeypatch.setattr(bulk_operations, "MAX_TEXT_SCANNED_AT_ONCE", 1)
     queue.set_version(version)
-    queue.cancel(*queue.submit_many([{"task": "t", "args": ["More soon…"]}] * 20))
+    queue.cancel(*queue.submit_many([{"task": "t", "args": ["More soon…"], "kwargs": {"page": 2}}] * 20))
     assert len(list_all(queue, **wanted)) == matches
     operation = start_bulk(queue, "Purge", **wanted)
     assert not get_progress(queue, operation)["is_done"]
