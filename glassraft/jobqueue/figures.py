@@ -1,14 +1,6 @@
-"""Formatting of durations and rates for errors, the command line and the dashboard, such that no figure misleads."""
+"""Formatting of exact durations and of rates for errors, the commands and the dashboard, so that no figure misleads."""
 
 from collections.abc import Mapping
-
-
-def format_duration_ms(ms: int) -> str:
-    """Format a duration in one unit and to within 5%, such as "850 ms", "1.9 s" or "14 h"."""
-    for unit, size in (("d", 86_400_000), ("h", 3_600_000), ("min", 60_000), ("s", 1_000)):
-        if ms >= size:
-            return f"{round(ms / size, 1 if ms < 10 * size else None)} {unit}".replace(".0 ", " ")
-    return f"{ms} ms"
 
 
 def format_exact_duration(seconds: float) -> str:

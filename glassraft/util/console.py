@@ -71,12 +71,12 @@ def shorten_message(message: str) -> str:
     return f"{message[:200]}{_ELLIPSIS}{message[-400:]}"
 
 
-def format_duration_ms(ms: int) -> str:
-    """Format a duration in its largest whole unit, such as "850 ms", "7 min" or "2 d"."""
+def format_duration_ms(ms: float) -> str:
+    """Format a duration in one unit and to within 5%, such as "850 ms", "1.9 s" or "14 h". A negative one is "0 ms"."""
     for unit, size in (("d", 86_400_000), ("h", 3_600_000), ("min", 60_000), ("s", 1_000)):
         if ms >= size:
-            return f"{ms // size} {unit}"
-    return f"{ms} ms"
+            return f"{round(ms / size, 1 if ms < 10 * size else None)} {unit}".replace(".0 ", " ")
+    return f"{max(0, int(ms))} ms"
 
 
 def is_closed_pipe(error: Exception) -> bool:

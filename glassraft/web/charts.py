@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from itertools import groupby
 from typing import Final
 
-from glassraft.web.formatting import format_duration
+from glassraft.util.console import format_duration_ms
 
 WIDTH: Final = 600
 HEIGHT: Final = 100
@@ -151,4 +151,4 @@ def _trace(xs: Sequence[float], values: Sequence[float | None], top: float) -> t
 
 
 def _format_age(ms: int) -> str:
-    return f"{format_duration(ms)} ago" if ms >= 1_000 else "now"
+    return f"{format_duration_ms(ms)} ago" if ms >= 1_000 else "now"

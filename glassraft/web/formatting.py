@@ -8,7 +8,6 @@ import json
 from datetime import UTC, datetime, timedelta
 from typing import Any, Final
 
-from glassraft.jobqueue import figures
 from glassraft.util import console
 
 MAX_JSON_CHARS: Final = 20_000
@@ -16,7 +15,6 @@ MAX_JSON_CHARS: Final = 20_000
 
 _EPOCH: Final = datetime(1970, 1, 1, tzinfo=UTC)
 _LAST_SECOND: Final = datetime.max.replace(microsecond=0, tzinfo=UTC) - _EPOCH
-_DURATION_UNITS: Final = (("d", 86_400_000), ("h", 3_600_000), ("min", 60_000), ("s", 1_000))
 
 
 def format_line(text: object, max_chars: int = 500) -> str:
@@ -53,22 +51,11 @@ def format_short_number(value: float) -> str:
     return format_number(value) if value >= 10 else f"{round(value, 2 if value < 1 else 1):g}"
 
 
-def format_duration(ms: float) -> str:
-    """Format a duration in at most two units, such as "850 ms", "2 min 30 s" or "14 h"."""
-    whole_ms = max(0, int(ms))
-    for _, size in _DURATION_UNITS[:-1]:
-        if size <= whole_ms < 10 * size:
-            smaller_unit, smaller_size = next(each for each in _DURATION_UNITS if each[1] < size)
-            rest = whole_ms % size // smaller_size
-            return console.format_duration_ms(whole_ms) + (f" {rest} {smaller_unit}" if rest else "")
-    return figures.format_duration_ms(whole_ms)
-
-
 def format_relative_time(ms: int, now_ms: int) -> str:
     """Format a timestamp as seen from `now_ms`, such as "3 min ago" or "in 2 h"."""
     if abs(ms - now_ms) < 1_000:
         return "just now"
-    distance = figures.format_duration_ms(abs(ms - now_ms))
+    distance = console.format_duration_ms(abs(ms - now_ms))
     return f"in {distance}" if ms > now_ms else f"{distance} ago"
 
 

@@ -281,7 +281,7 @@ def test_queue_without_active_worker_is_reported() -> None:
     assert list(check_queues_without_workers(stats, workers)) == [
         Finding(
             "queue new mail",
-            "has 1,200 ready jobs but no active worker; the oldest job has waited 90 s",
+            "has 1,200 ready jobs but no active worker; the oldest job has waited 1.5 min",
             f"start a worker: {format_command('worker --queues', 'new mail')} --tasks ...",
         )
     ]

@@ -172,3 +172,9 @@ def test_line_is_not_lost_if_a_line_buffered_process_exits_without_flushing(tmp_
 def test_line_buffering_tolerates_missing_or_replaced_stdout(stream: object, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(sys, "stdout", stream)
     console.enable_line_buffering()
+
+
+def test_duration_is_rounded_in_its_largest_unit() -> None:
+    durations_ms = (-5, 12.3, 999, 1_000, 1_900, 150_000, 3_630_000, 50_000_000, 47 * 3_600_000)
+    texts = [console.format_duration_ms(ms) for ms in durations_ms]
+    assert texts == ["0 ms", "12 ms", "999 ms", "1 s", "1.9 s", "2.5 min", "1 h", "14 h", "2 d"]

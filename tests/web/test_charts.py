@@ -2,6 +2,7 @@
 
 import pytest
 
+from glassraft.util.console import format_duration_ms
 from glassraft.web import formatting
 from glassraft.web.charts import MAX_TABLE_ROWS, Chart, Series, lay_out_chart, round_up_count, round_up_duration
 
@@ -36,7 +37,7 @@ def test_axis_ends_at_a_round_number(value: float, top: float) -> None:
 
 @pytest.mark.parametrize(("ms", "label"), [(0, "2 s"), (61_000, "2 min"), (3_000_000, "2 h"), (400_000_000, "6 d")])
 def test_axis_ends_at_a_round_duration(ms: int, label: str) -> None:
-    assert formatting.format_duration(round_up_duration(ms)) == label
+    assert format_duration_ms(round_up_duration(ms)) == label
 
 
 @pytest.mark.parametrize(
@@ -45,13 +46,6 @@ def test_axis_ends_at_a_round_duration(ms: int, label: str) -> None:
 )
 def test_short_number(value: float, text: str) -> None:
     assert formatting.format_short_number(value) == text
-
-
-@pytest.mark.parametrize(
-    ("ms", "text"), [(-5, "0 ms"), (150_000, "2 min 30 s"), (3_630_000, "1 h"), (870_000, "14 min")]
-)
-def test_duration_has_at_most_two_units(ms: int, text: str) -> None:
-    assert formatting.format_duration(ms) == text
 
 
 def test_time_beyond_the_calendar_becomes_its_last_second() -> None:

@@ -250,7 +250,7 @@ def test_charts_have_a_text_alternative_and_a_gap_for_missing_samples(
         queue.submit("send")
         text = visitor.open("/queue?name=default&period=unknown")
     assert "Ready: 5 now, 5 at most." in visitor.html
-    assert "Oldest ready job: 1 min 15 s now" in visitor.html
+    assert "Oldest ready job: 1.2 min now" in visitor.html
     assert "unknown" in text
 
 

@@ -20,6 +20,7 @@ from glassraft.jobqueue.wording import (
     format_limits,
     summarise_settings,
 )
+from glassraft.util.console import format_duration_ms
 from glassraft.util.plurals import format_count
 from glassraft.web import charts, data, formatting
 
@@ -50,7 +51,7 @@ def _configure_templates(setup: BlueprintSetupState) -> None:
         json=formatting.format_json,
         number=formatting.format_number,
         short_number=formatting.format_short_number,
-        duration=formatting.format_duration,
+        duration=format_duration_ms,
         exact_duration=lambda ms: format_exact_duration(ms / 1_000),
         relative_time=formatting.format_relative_time,
         datetime=formatting.to_datetime,

@@ -11,9 +11,10 @@ from werkzeug.wrappers import Response
 
 from glassraft.api_types import Stats
 from glassraft.jobqueue.states import READY, RUNNING
+from glassraft.util.console import format_duration_ms
 from glassraft.web import data
 from glassraft.web.charts import Chart, Series, lay_out_chart, round_up_duration, round_up_span
-from glassraft.web.formatting import format_duration, format_line, format_short_number
+from glassraft.web.formatting import format_line, format_short_number
 from glassraft.web.history import SAMPLE_INTERVAL_S
 from glassraft.web.models import QueueSummary, Sample
 from glassraft.web.pages.layout import (
@@ -114,7 +115,7 @@ def _draw_charts(queue: str | None) -> dict[str, Any]:
     charts = [
         timeline.chart("Depth", depth),
         timeline.chart("Throughput per second", throughput),
-        timeline.chart("Age", age, format_value=format_duration, round_up=round_up_duration),
+        timeline.chart("Age", age, format_value=format_duration_ms, round_up=round_up_duration),
     ]
     return {"charts": charts, "period": period, "periods": PERIODS_S, "is_history_short": timeline.is_short}
 

@@ -65,7 +65,7 @@ def test_explains_future_start_time(queue: QueueDriver) -> None:
         "in 1 min",
         "The job is scheduled to start in 1 min.",
     )
-    assert (answer.conditions[2].words, answer.conditions[2].values) == ("its deadline has not passed", "in 9 min")
+    assert (answer.conditions[2].words, answer.conditions[2].values) == ("its deadline has not passed", "in 9.5 min")
 
 
 def test_explains_retry_backoff(queue: QueueDriver) -> None:

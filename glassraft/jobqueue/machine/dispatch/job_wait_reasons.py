@@ -10,6 +10,7 @@ from typing import Any, Final, NamedTuple
 
 from glassraft.explanation_types import Answer, Condition, build_answer
 from glassraft.jobqueue import ids
+from glassraft.jobqueue.figures import format_exact_duration
 from glassraft.jobqueue.machine.dispatch import queue_partition_selection, queue_partitions, queues
 from glassraft.jobqueue.machine.dispatch.queue_limits import (
     TokenBucket,
@@ -107,10 +108,10 @@ class _JobToExplain:
     workers: QueueWorkerAvailability
 
     def format_time_until(self, at_ms: int) -> str:
-        return format_duration_ms(max(0, at_ms - self.view.now_ms))
+        return format_duration_ms(at_ms - self.view.now_ms)
 
     def format_time_since(self, ms: int) -> str:
-        return format_duration_ms(max(0, self.view.now_ms - ms))
+        return format_duration_ms(self.view.now_ms - ms)
 
 
 def explain_why_job_waits(
@@ -375,7 +376,7 @@ def _check_rate_limit(
     if bucket is not None:
         now_ms = context.store.now_ms
         next_token_ms = bucket.next_token_ms(now_ms) or now_ms
-        rate = f"{bucket.starts:,} per {format_duration_ms(bucket.per_ms)}"
+        rate = f"{bucket.starts:,} per {format_exact_duration(bucket.per_ms / 1_000)}"
         yield _StartCondition(
             Condition(label, count_jobs_allowed_by_rate_limit(bucket, now_ms) > 0, rate),
             f"{name} has reached its rate limit ({rate}): "
