@@ -80,7 +80,9 @@ def create_app(
     app.wsgi_app = hosts.wrap(app.wsgi_app)  # type: ignore[method-assign, assignment]
     app.before_request(dashboard.admit_request)
     app.after_request(security.protect_response)
-    app.jinja_env.globals.update(csrf_token=security.csrf_token, read_only=read_only, settings=settings)
+    app.jinja_env.globals.update(
+        csrf_token=security.csrf_token, current_url=security.current_url, read_only=read_only, settings=settings
+    )
     app.register_blueprint(blueprint)
     return app
 
@@ -119,9 +121,10 @@ class Dashboard:
         if not (current_app.testing or is_test_running()):
             self.sampler.start()
         if request.method not in security.SAFE_METHODS:
+            security.check_form_is_ours(self._hosts.public_origin)
+            g.page_of_form = security.local_url(request.form.get("page"), default="")
             if self._settings.read_only:
                 raise Forbidden("this dashboard is read-only")
-            security.check_form_is_ours(self._hosts.public_origin)
         return None
 
     def _identify_visitor(self) -> Visitor | Response:

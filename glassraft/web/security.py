@@ -64,7 +64,12 @@ def check_form_is_ours(public_origin: str) -> None:
         raise Forbidden("the form was sent from another site, so nothing was changed")
     token = _read_token_cookie()
     if not token or not hmac.compare_digest(token.encode(), request.form.get(CSRF_FIELD, "").encode()):
-        raise Forbidden("the form has expired, or cookies are blocked: reload the page and try again")
+        raise Forbidden("the form has expired, or cookies are blocked: go back, reload the page and try again")
+
+
+def current_url() -> str:
+    """Return the path and query of this request, in the form that `local_url` accepts."""
+    return iri_to_uri(request.script_root + request.full_path.removesuffix("?"))
 
 
 def local_url(url: str | None, default: str) -> str:

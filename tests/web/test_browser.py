@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from contextlib import closing, contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
+from unittest.mock import Mock
 
 import pytest
 
@@ -82,7 +83,7 @@ def test_dead_job_is_found_read_and_retried_and_then_all_that_match(
         assert [queue.get(job)["state"] for job in charges] == ["dead", "ready", "dead"]
 
         page.goto(filtered)
-        page.get_by_role("link", name="Retry all").click()
+        page.get_by_role("button", name="Retry all").click()
         expect(page.locator("#confirmation")).to_contain_text("shop.charge")
         page.get_by_role("button", name="Retry 2 jobs").click()
         page.wait_for_url("**/bulk/*")
@@ -121,6 +122,91 @@ def test_open_page_shows_the_new_leader_then_the_loss_of_the_quorum_and_the_reco
 
             cluster.restart(old)
             expect(page.locator("#stale")).to_have_count(0)
+
+
+@pytest.mark.lengthy
+@pytest.mark.parametrize("has_javascript", [True, False])
+def test_bulk_buttons_act_on_what_the_form_shows(
+    browser: "Browser", url: str, queue: JobQueue, has_javascript: bool
+) -> None:
+    for task in ("mail.send", "shop.charge", "shop.charge"):
+        add_dead_job(queue, task)
+    queue.submit_many([{"task": "mail.send"}, {"task": "shop.charge"}])
+    with open_page(browser, url, java_script_enabled=has_javascript) as page:
+        task_field, heading = page.get_by_label("Task"), page.get_by_role("heading", level=1)
+        for action in ("Retry", "Cancel", "Purge"):
+            page.goto("/jobs?queue=default")
+            task_field.fill("mail.send")
+            page.get_by_role("button", name=f"{action} all").click()
+            expect(heading).to_have_text(f"{action} 1 job?")
+
+        page.goto("/jobs?state=dead&task=shop.charge")
+        task_field.fill("mail.send")
+        task_field.press("Enter")
+        expect(page.get_by_role("heading", name="1 job")).to_be_visible()
+        page.go_back()
+        expect(page.get_by_role("heading", name="2 jobs")).to_be_visible()
+        expect(task_field).to_have_value("shop.charge")
+        page.get_by_role("button", name="Purge all").click()
+        expect(heading).to_have_text("Purge 2 jobs?")
+
+
+@pytest.mark.lengthy
+def test_arguments_and_error_that_are_copied_from_a_row_find_it(page: "Page", queue: JobQueue) -> None:
+    jobs = [queue.submit("bill", "a.pdf", kwargs={"customer": n, "name": "Zoë  Kunde"}) for n in (4711, 47110)]
+    for claimed in queue.take("worker", ["default"], 2):
+        queue.fail(claimed["id"], claimed["token"], "OSError:  down", retry=False)
+    page.goto("/jobs")
+    for label, selector in (("Arguments contain", ".clip .mono"), ("Error contains", ".clip.dead")):
+        page.locator(f"#job-{jobs[0]} {selector}").select_text()
+        page.get_by_label(label).fill(page.evaluate("getSelection().toString()"))
+    page.get_by_role("button", name="Filter").click()
+    page.wait_for_url("**/jobs?*")
+    assert [row.get_attribute("id") for row in page.locator("tbody tr").all()] == [f"job-{jobs[0]}"]
+
+
+@pytest.mark.lengthy
+@pytest.mark.parametrize("path", ["/jobs?arguments=4711", "/matching/purge?state=dead"])
+def test_page_without_live_refresh_shows_an_outage_but_does_not_search_again(
+    page: "Page", queue: JobQueue, monkeypatch: pytest.MonkeyPatch, path: str
+) -> None:
+    from glassraft.web.models import ClusterStatus, NodeStatus
+    from glassraft.web.sources import InProcessSource
+
+    status = ClusterStatus([NodeStatus("n1", role="leader")])
+    monkeypatch.setattr(InProcessSource, "describe_nodes", lambda *_, **__: status)
+    add_dead_job(queue, "first", 4711)
+    page.goto("/")
+    page.get_by_role("button", name="Live refresh").click()  # The next page would not show that it is paused.
+    page.goto(path)
+    expect(page.locator("#status")).to_contain_text("1/1 nodes up")
+    add_dead_job(queue, "second", 4711)
+    status = ClusterStatus([NodeStatus("n1")], problem="No quorum.")
+    expect(page.locator("#status")).to_contain_text("0/1 nodes up")
+    expect(page.locator("tbody tr")).to_have_count(1)
+
+    page.reload()
+    expect(page.locator("#stale")).to_contain_text("No quorum")
+    status = ClusterStatus([NodeStatus("n1", role="leader")])
+    expect(page.locator("#stale")).to_have_count(0)
+
+
+@pytest.mark.lengthy
+def test_page_of_a_rejected_action_is_live_and_reloads_without_acting(
+    page: "Page", queue: JobQueue, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    from glassraft.errors import NoQuorum
+    from glassraft.web.sources import InProcessSource
+
+    job = add_dead_job(queue, "shop.charge")
+    page.goto(f"/jobs/{job}")
+    with monkeypatch.context() as outage:
+        outage.setattr(InProcessSource, "queue_for_changes", Mock(side_effect=NoQuorum("No quorum.")))
+        page.get_by_role("button", name="Retry").click()
+        expect(page.get_by_role("status")).to_contain_text("No quorum")
+    expect(page.get_by_role("button", name="Live refresh")).to_be_visible()
+    page.reload()
+    assert queue.get(job)["state"] == "dead"
 
 
 def test_every_page_shows_markup_as_text_fits_its_window_and_has_enough_contrast(page: "Page", queue: JobQueue) -> None:

@@ -59,7 +59,7 @@ def test_purge_by_age_shows_its_cutoffs_and_leads_back_to_the_same_list(
     recent = add_dead_job(queue, "recent")
     period = "Submitted since2027-01-15 07:00:00 UTC Submitted before2027-01-15 09:00:00 UTC"
     visitor.open("/jobs?state=dead&older_than=1h&newer_than=3h")
-    assert period in visitor.follow("Purge all…")
+    assert period in visitor.submit_filters("Purge all…")
     assert period in visitor.press("Purge 1 job")
     assert recent not in visitor.follow("Back to the jobs")
     assert 'name="older_than" value="1h"' in visitor.html
@@ -93,3 +93,35 @@ def test_invalid_filter_is_explained_above_the_form(visitor: Visitor, query: str
     assert "No jobs" not in text
     assert 'name="task" value="bill"' in visitor.html
     assert "No jobs yet" in visitor.follow("Clear")
+
+
+@pytest.mark.parametrize(("delay", "shown"), [("47h", "2 d"), ("110m", "1.8 h"), ("90s", "1.5 min")])
+def test_page_and_why_agree_on_when_a_job_starts(queue: JobQueue, visitor: Visitor, delay: str, shown: str) -> None:
+    job = queue.submit("report", delay=delay)
+    for text in (visitor.open(f"/jobs/{job}"), repr(queue.why(job))):
+        assert set(re.findall(r"in ([\d.]+ (?:d|h|min|s))\b", text)) == {shown}
+
+
+def test_why_states_the_period_of_a_rate_limit_exactly(queue: JobQueue, visitor: Visitor) -> None:
+    queue.set_queue("default", rate=(1, 100))
+    _, held = queue.submit_many([{"task": "send"}] * 2)
+    queue.take("w1")
+    assert "1 per 100 s" in visitor.open(f"/jobs/{held}")
+
+
+def test_bulk_button_acts_on_a_filter_that_was_typed_but_not_applied(queue: JobQueue, visitor: Visitor) -> None:
+    kept, _ = add_dead_job(queue, "charge"), add_dead_job(queue, "mail")
+    visitor.open("/jobs?state=dead")
+    assert "Purge 1 job?" in visitor.submit_filters("Purge all…", task="mail")
+    visitor.press("Purge 1 job")
+    assert [job["id"] for job in queue.list()["jobs"]] == [kept]
+
+
+def test_bulk_button_keeps_the_error_pattern_and_rejects_an_emptied_form(queue: JobQueue, visitor: Visitor) -> None:
+    for error in ("OSError: down", "KeyError: 'id'", "KeyError: 'id'"):
+        add_dead_job(queue, "charge", error=error)
+    visitor.open("/task?name=charge")
+    visitor.follow("OSError: down")
+    assert "Retry 1 job?" in visitor.submit_filters("Retry all…")
+    visitor.open("/jobs?task=charge")
+    assert "at least one filter" in visitor.submit_filters("Purge all…", status=400, task="")

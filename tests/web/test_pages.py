@@ -61,7 +61,7 @@ def test_any_name_works_in_links_and_forms_under_a_prefix(queue: JobQueue, clock
     visitor.press("Resume")
     assert not queue.get_queue(name)["settings"].get("paused")
     visitor.follow("Show jobs")
-    visitor.follow("Retry all…")
+    visitor.submit_filters("Retry all…")
     visitor.press("Retry 1 job")
     clock.move(1)
     assert queue.get(job)["state"] == "ready"
@@ -85,7 +85,7 @@ def test_paging_keeps_the_filter_and_reaches_every_job(queue: JobQueue, visitor:
 def test_full_last_page_has_an_exact_count_and_no_next_page(queue: JobQueue, visitor: Visitor) -> None:
     queue.submit_many([{"task": "send"}] * 50)
     assert "Next page" not in visitor.open("/jobs?task=send")
-    assert "Cancel 50 jobs?" in visitor.follow("Cancel all…")
+    assert "Cancel 50 jobs?" in visitor.submit_filters("Cancel all…")
 
 
 def test_overview_links_to_dead_jobs_that_its_search_does_not_reach(
@@ -151,7 +151,7 @@ def test_bulk_action_changes_only_what_was_confirmed(queue: JobQueue, clock: Man
     other = queue.submit("resize")
     queue.submit_many([{"task": "send"}] * 3)
     visitor.open("/jobs?task=send")
-    assert "Cancel 3 jobs?" in visitor.follow("Cancel all…")
+    assert "Cancel 3 jobs?" in visitor.submit_filters("Cancel all…")
     clock.move(1)
     later = queue.submit("send")
     visitor.press("Cancel 3 jobs")
@@ -164,7 +164,7 @@ def test_other_spelling_of_a_queue_is_counted_like_the_queue(queue: JobQueue, vi
     queue.submit_many([{"task": "send", "queue": "café"}] * 60)
     queue.submit("send", queue="café", delay=60)
     assert "61 jobs" in visitor.open(f"/jobs?queue={typed}")
-    assert "Cancel 61 jobs?" in visitor.follow("Cancel all…")
+    assert "Cancel 61 jobs?" in visitor.submit_filters("Cancel all…")
     assert "No limits" in visitor.open(f"/queue?name={typed}")
 
 

@@ -28,7 +28,14 @@ class Visitor:
     def press(self, label: str) -> str:
         forms = re.findall(r'<form method="post" action="([^"]*)">(.*?)</form>', self.html, re.DOTALL)
         url, inner = next(form for form in forms if to_text(form[1]) == label)
-        return self._request("POST", html.unescape(url), data=dict(re.findall(r'name="(\w+)" value="([^"]*)"', inner)))
+        return self._request("POST", html.unescape(url), data=_read_fields(inner))
+
+    def submit_filters(self, label: str, status: int = 200, **typed: str) -> str:
+        """Type into the form of filters, and press a bulk button."""
+        [form] = re.findall(r'<form [^>]*id="filters".*?</form>', self.html, re.DOTALL)
+        buttons = re.findall(r'<button [^>]*form="filters" formaction="([^"]*)">(.*?)</button>', self.html, re.DOTALL)
+        url = next(url for url, inner in buttons if to_text(inner) == label)
+        return self._request("GET", url, status, query_string=_read_fields(form) | typed)
 
     def _request(self, method: str, url: str, status: int = 200, **options: Any) -> str:
         assert url.startswith(self._prefix)
@@ -39,6 +46,10 @@ class Visitor:
         assert response.status_code == status, response.text
         self.html = response.text
         return to_text(self.html)
+
+
+def _read_fields(form: str) -> dict[str, str]:
+    return {name: html.unescape(value) for name, value in re.findall(r'name="(\w+)" value="([^"]*)"', form)}
 
 
 def to_text(markup: str) -> str:

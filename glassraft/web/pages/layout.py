@@ -1,12 +1,11 @@
 """The blueprint, and what all pages share: the template filters, the cluster's status and the error page."""
 
-from collections.abc import Iterator
-from contextlib import contextmanager, suppress
+from contextlib import suppress
 from typing import Any, Final
 
-from flask import Blueprint, flash, redirect, render_template, request, url_for
+from flask import Blueprint, flash, g, redirect, render_template, request, url_for
 from flask.blueprints import BlueprintSetupState
-from werkzeug.exceptions import BadRequest, Conflict, HTTPException, NotFound
+from werkzeug.exceptions import BadRequest, HTTPException, NotFound
 from werkzeug.wrappers import Response
 
 from glassraft.jobqueue import figures, states
@@ -94,24 +93,27 @@ def redirect_to(endpoint: str, **values: Any) -> Response:
     return redirect(url_for(endpoint, **values), code=303)
 
 
+def redirect_back() -> Response | None:
+    """Redirect to the page whose form was submitted. Return None unless the request is such a form of the dashboard."""
+    return redirect(g.page_of_form, code=303) if g.get("page_of_form") else None
+
+
 def report_success(message: str) -> None:
     """Show a notice on the next page."""
     flash(message, "good")
 
 
-@contextmanager
-def report_conflict() -> Iterator[None]:
-    """Turn the queue's rejection of an action, as when a colleague was quicker, into a notice on the next page."""
-    try:
-        yield
-    except Conflict as error:
-        reason = formatting.format_line(str(error.description), 250)
-        flash(f"Nothing was changed: {reason}", "bad")
-
-
 @blueprint.app_errorhandler(HTTPException)
 def show_error(error: HTTPException) -> Response:
-    """Render an error with its status and headers. This must succeed without the cluster, which may be the cause."""
+    """Render an error with its status and headers. This must succeed without the cluster, which may be the cause.
+
+    The error of an action becomes a notice on the page of its button, because reloading an error page would repeat it.
+    """
+    if back := redirect_back():
+        # After a timeout, the action may have taken effect. The error then says so.
+        outcome = "Nothing was changed" if error.code and error.code < 500 else "The action ended with an error"
+        flash(f"{outcome}: {formatting.format_line(error.description)}", "bad")
+        return back
     staleness = None
     if isinstance(error, NotFound):  # Without a leader, the object may be missing only from the copy that was read.
         with suppress(HTTPException):

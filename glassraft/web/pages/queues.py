@@ -21,9 +21,9 @@ from glassraft.web.pages.layout import (
     MAX_NAME_CHARS_IN_NOTICE,
     blueprint,
     get_required,
+    redirect_back,
     redirect_to,
     render_page,
-    report_conflict,
     report_success,
 )
 
@@ -89,14 +89,10 @@ def queue() -> str:
 @blueprint.post("/queue/<any(pause, resume):action>")
 def change_queue(action: str) -> Response:
     name = get_required("name")
-    with report_conflict():
-        data.current().set_paused(name, action == "pause")
-        effect = "paused. Its running jobs continue, and no others start" if action == "pause" else "resumed"
-        report_success(f"Queue {format_line(name, MAX_NAME_CHARS_IN_NOTICE)} was {effect}.")
-    back = request.args.get("back")
-    if back in ("overview", "queues"):
-        return redirect_to(f".{back}", search=request.args.get("search"), start=request.args.get("start"))
-    return redirect_to(".queue", name=name)
+    data.current().set_paused(name, action == "pause")
+    effect = "paused. Its running jobs continue, and no others start" if action == "pause" else "resumed"
+    report_success(f"Queue {format_line(name, MAX_NAME_CHARS_IN_NOTICE)} was {effect}.")
+    return redirect_back() or redirect_to(".queue", name=name)
 
 
 def _draw_charts(queue: str | None) -> dict[str, Any]:

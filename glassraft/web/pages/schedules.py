@@ -7,14 +7,7 @@ from werkzeug.wrappers import Response
 
 from glassraft.web import data
 from glassraft.web.formatting import format_line
-from glassraft.web.pages.layout import (
-    blueprint,
-    get_required,
-    redirect_to,
-    render_page,
-    report_conflict,
-    report_success,
-)
+from glassraft.web.pages.layout import blueprint, get_required, redirect_to, render_page, report_success
 
 SCHEDULES_PER_PAGE: Final = 100
 
@@ -35,10 +28,9 @@ def schedule() -> str:
 @blueprint.post("/schedule/run")
 def run_schedule() -> Response:
     name = get_required("name")
-    with report_conflict():
-        run = data.current().run_schedule(name)
-        if run["job"]:
-            report_success(f"Job {run['job']} was submitted.")
-        else:
-            flash(f"No job was submitted: {format_line(run['reason'], 250)}", "warning")
+    run = data.current().run_schedule(name)
+    if run["job"]:
+        report_success(f"Job {run['job']} was submitted.")
+    else:
+        flash(f"No job was submitted: {format_line(run['reason'], 250)}", "warning")
     return redirect_to(".schedule", name=name)
