@@ -59,7 +59,7 @@ def start() -> Iterator[Start]:
 @pytest.mark.thorough
 @pytest.mark.parametrize(
     ("kind", "job", "last_payment"),
-    [("payment", "payment", (2, False)), ("idempotent_payment", "idempotent", (1, True))],
+    [("payment", "payment1", (2, False)), ("idempotent_payment", "idempotent1", (1, True))],
 )
 def test_job_of_a_killed_worker_moves_and_pays_again_unless_idempotent(start: Start, kind, job, last_payment) -> None:
     session = start()
@@ -103,8 +103,8 @@ def test_loss_of_the_leader_costs_no_lease(start: Start, fault: str, after_ms: i
 def test_failing_job_waits_for_a_leader_and_succeeds_in_its_third_attempt(start: Start) -> None:
     session = start(SETUP.replace(" leader=n1", ""))
     session.controls.submit_sample_job("failing")
-    session.play_until(lambda: session.has_succeeded("failing"))
-    assert session.state.model.metrics.jobs["failing"].attempt == 3
+    session.play_until(lambda: session.has_succeeded("failing1"))
+    assert session.state.model.metrics.jobs["failing1"].attempt == 3
 
 
 @pytest.mark.thorough
@@ -123,6 +123,11 @@ def test_worker_of_an_earlier_release_finishes_its_job(start: Start) -> None:
     session = start("cluster 3 leader=n1\npropose n1 a\ntake worker n1 lease=10\nhold * -> *")
     session.play_until(lambda: session.has_succeeded("a"))
     assert list(session.playground.current.workers) == ["worker"]
+
+
+def test_payment_without_a_number_in_a_saved_script_still_pays(start: Start) -> None:
+    session = start(f"{SETUP}\npropose n1 payment")
+    session.play_until(lambda: session.list_events(records.Payment))
 
 
 def test_script_without_workers_gets_two_for_its_first_job(start: Start) -> None:

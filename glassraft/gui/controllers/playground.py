@@ -1,7 +1,7 @@
 """The controls of a playground window, which translate each user action into scenario commands."""
 
 import re
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from itertools import chain, count
 from pathlib import Path
 from string import ascii_lowercase
@@ -151,8 +151,9 @@ class PlaygroundControls:
         """
         script = " ".join(line.partition("#")[0] for line in self._playground.script_lines())
         taken = {*re.findall(r"\w+", re.sub(r"\w+=", "", script))}
+        names: Iterator[str]
         if stem:
-            names = chain([stem], (f"{stem}{number}" for number in count(2)))
+            names = (f"{stem}{number}" for number in count(1))
         else:
             names = chain(ascii_lowercase, (f"job{number}" for number in count(27)))
         job = next(name for name in names if name not in taken)

@@ -19,7 +19,7 @@ JOB_NAMES_BY_KIND: Final[Mapping[SampleJob, str]] = {
     "idempotent_payment": "idempotent",
     "failing": "failing",
 }
-"""The name of the first sample job of each kind. Later ones add a number."""
+"""The start of the names of each kind of sample job. A number follows, so that a sentence reads it as a name."""
 
 JOB_DURATION_S: Final = 4.0
 """Simulated seconds. At normal speed, a job runs for 20 seconds on screen, which is enough to replace the leader."""
