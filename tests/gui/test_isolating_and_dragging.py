@@ -1,13 +1,21 @@
 """Tests that isolating a node, or dragging a loop that begins at one, changes only what the user meant."""
 
+import math
 from contextlib import closing
 
 import pytest
 
+from glassraft.events import decode_event
+from glassraft.gui.drawing.theme import LIGHT_THEME
+from glassraft.gui.model.cluster_model import ClusterModel
+from glassraft.gui.scene import RenderContext
+from glassraft.gui.scene.simple.simple_view import choose_statements
+from glassraft.gui.view_state import ViewState
 from glassraft.gui.windows.playground import PlaygroundWindow
 from glassraft.playground.playground import Playground
 from tests.gui.drivers import PlaygroundDriver
-from tests.gui.event_streams import MEMBERS, FakeClusterSource
+from tests.gui.event_streams import MEMBERS, EventScript, FakeClusterSource
+from tests.gui.text_fit import measure_widest_font
 
 
 @pytest.fixture
@@ -57,6 +65,30 @@ def test_first_node_stays_isolated_while_a_second_is_isolated_and_reconnected(si
     assert (list_peers(simulated, 1), list_peers(simulated, 2)) == ([], [3, 4, 5])
     toggle_isolation(simulated, 1)
     assert list_peers(simulated, 1) == [2, 3, 4, 5]
+
+
+def test_summary_describes_the_whole_isolation_and_its_end(simulated):
+    window = simulated.window
+    window.run_commands("timeout n1", "flow")
+    simulated.wait_for_frames(2)
+    for expected in ["n2 was isolated from the network.", "n2's isolation ended."] * 3:
+        toggle_isolation(simulated, 2)
+        assert choose_statements(window._make_render_context(window.panels.boxes["tabs"])).explanation.text == expected
+
+
+@pytest.mark.parametrize("reporters", [(2, 1, 3, 4, 5), (1, 3, 2, 4, 5), (1, 3, 4, 5, 2)])
+def test_summary_of_a_real_isolation_does_not_depend_on_the_order_of_the_reports(reporters):
+    script = EventScript()
+    script.start(*MEMBERS)
+    script.elect(1, 2, 3, 4, 5)
+    script.commit(1, 1, 0)
+    for id in reporters:
+        script.elapsed_s += 0.01
+        script.write(id, "links", cut=[1, 3, 4, 5] if id == 2 else [2])
+    model = ClusterModel(MEMBERS)
+    assert model.load_recorded_events(map(decode_event, script.events), budget_s=math.inf)
+    context = RenderContext(model, ViewState(), LIGHT_THEME, measure_widest_font, 580, 250)
+    assert choose_statements(context).explanation.text == "n2 was isolated from the network."
 
 
 def test_node_is_reconnected_to_all_others_if_every_link_is_cut(simulated):
