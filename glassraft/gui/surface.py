@@ -87,6 +87,8 @@ class KeyPressed:
     Escape, Tab and BackSpace, and ignore others.
     """
     shift: bool = False
+    is_repeat: bool = False
+    """Whether the key is being held, and has been reported before."""
 
     @property
     def character(self) -> str:

@@ -150,3 +150,19 @@ def test_lessons_key_returns_to_the_course_without_a_second_window(lesson_driver
 def test_either_enter_key_continues_the_lesson(lesson_driver: WindowDriver, key: str) -> None:
     lesson_driver.press("a", key)
     assert lesson_driver.window.guide.has_step_run
+
+
+@pytest.mark.thorough
+@on_tk
+def test_held_space_acts_once_and_the_next_press_acts_again(lesson_driver: WindowDriver, monkeypatch) -> None:
+    window, keys = lesson_driver.window, []
+    handle_key = window._on_key_press
+    monkeypatch.setattr(window, "_on_key_press", lambda event: (keys.append(event), handle_key(event)))
+    lesson_driver.screen.xdotool("keydown", "space")
+    try:
+        lesson_driver.wait_until(lambda: len(keys) > 3)
+    finally:
+        lesson_driver.screen.xdotool("keyup", "space")
+    assert (window.guide.step_index, window.guide.has_step_run) == (0, True)
+    lesson_driver.press(" ")
+    lesson_driver.wait_until(lambda: window.guide.step_index == 1)

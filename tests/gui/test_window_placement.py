@@ -128,8 +128,21 @@ def test_on_windows_new_window_leaves_room_for_the_title_bar_and_the_taskbar(
 def test_on_windows_character_typed_with_alt_gr_is_not_ignored_like_a_shortcut(make_surface, state, char, keys):
     window, events = make_surface("win32"), []
     window._on_input = events.append
-    window._on_key_press(SimpleNamespace(state=state, char=char, keysym="k"))
+    window._on_key_press(SimpleNamespace(state=state, char=char, keysym="k", keycode=75, time=0))
     assert events == [KeyPressed(key) for key in keys]
+
+
+def test_on_windows_key_is_a_repetition_until_it_is_released(make_surface):
+    window, events = make_surface("win32"), []
+    window._on_input = events.append
+    first, repeated, release, second = (
+        SimpleNamespace(state=0, char=" ", keysym="space", keycode=32, time=time) for time in (0, 500, 510, 600)
+    )
+    window._on_key_press(first)
+    window._on_key_press(repeated)
+    window._held_key.release(release)
+    window._on_key_press(second)
+    assert [each.is_repeat for each in events] == [False, True, False]
 
 
 @pytest.mark.thorough

@@ -251,3 +251,15 @@ def test_worker_is_drawn_from_the_start_and_leaves_the_legend_its_place():
         landing.read()
         shapes = landing.window.panels.display_lists["cluster"].shapes
         assert {"worker w1", "RequestVote"} <= {each.text for each in shapes if isinstance(each, Text)}
+
+
+@pytest.mark.parametrize("is_click", [True, False], ids=["double click", "held key"])
+def test_repeated_input_does_not_undo_a_restart(is_click):
+    with open_landing() as landing:
+        landing.visitor.click_node(1)
+        landing.visitor.click_node(1)
+        if is_click:
+            landing.visitor.click_node(1, "double_press")
+        else:
+            landing.visitor.page.send("key", key="1", is_repeat=True)
+        assert landing.window.cluster.is_node_running(1)

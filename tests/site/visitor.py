@@ -56,10 +56,10 @@ class Visitor:
         self.window.navigate(target)
         self.page.send("tick")
 
-    def click_node(self, id: int) -> None:
+    def click_node(self, id: int, action: str = "press") -> None:
         self.page.run_frames(lambda: self.window.panels.clickable_areas.get("cluster"))
         box = next(area.region for area in self.window.panels.clickable_areas["cluster"] if area.target == ("node", id))
-        self.page.send("pointer", action="press", panel="cluster", x=(box.x0 + box.x1) / 2, y=(box.y0 + box.y1) / 2)
+        self.page.send("pointer", action=action, panel="cluster", x=(box.x0 + box.x1) / 2, y=(box.y0 + box.y1) / 2)
 
     def choose_files(self, files: Mapping[str, bytes]) -> None:
         contents = [base64.b64encode(data).decode() for data in files.values()]

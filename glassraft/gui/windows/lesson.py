@@ -28,6 +28,7 @@ from glassraft.learning.lesson_runner_base import LessonRunner
 from glassraft.learning.playground_runner import PlaygroundLessonRunner
 
 ANSWER_CHOICE_LETTERS: Final = "abcdef"
+CONTINUE_KEYS: Final = (" ", "Return", "KP_Enter", "Right")
 
 
 def add_lesson_key_bindings(keys: Sequence[KeyBinding]) -> Sequence[KeyBinding]:
@@ -42,11 +43,7 @@ def add_lesson_key_bindings(keys: Sequence[KeyBinding]) -> Sequence[KeyBinding]:
     kept = [_remove_handlers(key, ("Prior", "Next")) for key in keys if not omitted_keys & set(key.handlers)]
     return (
         KeyBinding("A … F", "choose an answer"),
-        KeyBinding(
-            "Space →",
-            "continue the lesson, or skip the animation",
-            dict.fromkeys((" ", "Return", "KP_Enter", "Right"), forward),
-        ),
+        KeyBinding("Space →", "continue the lesson, or skip the animation", dict.fromkeys(CONTINUE_KEYS, forward)),
         KeyBinding("←", "previous step of the lesson", {"Left": back}),
         KeyBinding("PgDn", "continue, on a presenter's remote", {"Next": forward_unless_closing}),
         KeyBinding("PgUp", "go back, on a presenter's remote", {"Prior": back}),
@@ -150,6 +147,8 @@ class LessonWindowBase(MainWindow, ABC):
 
     def _on_key_press(self, event: KeyPressed) -> None:
         """Choose an answer if the key is one of the answer letters, and otherwise run the key's binding."""
+        if event.is_repeat and event.key in (*CONTINUE_KEYS, "Next"):
+            return  # The first press may have led to a question, which this one would reveal.
         self._forget_hovered_choice()
         letter = event.character.lower()
         if not letter or letter not in ANSWER_CHOICE_LETTERS or event.shift:

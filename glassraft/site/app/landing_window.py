@@ -77,6 +77,8 @@ class LandingWindow(ClusterWindowBase):
         match event:
             case PointerMoved():
                 self.surface.set_cursor(event.panel, is_hand=self._node_at(event) is not None)
+            case PointerPressed(is_double=True) | KeyPressed(is_repeat=True):
+                pass  # It would undo the first click or press.
             case PointerPressed() if (id := self._node_at(event)) is not None:  # A slow tap is a right click.
                 self.toggle_node(id)
             case KeyPressed(key) if key in map(str, self.cluster.node_ids):

@@ -111,7 +111,7 @@ class BrowserSurface:
         bridge.on("preferences", self._on_preferences)
         bridge.on("pointer", self._on_pointer)
         bridge.on("wheel", self._on_wheel)
-        bridge.on("key", lambda message: self._send_input(KeyPressed(message["key"], message.get("shift", False))))
+        bridge.on("key", self._on_key)
         bridge.on("answer", self._on_popup_answer)
         bridge.after_batch(self._send_changes)
         bridge.send("fonts", fonts=CSS_FONTS)
@@ -280,6 +280,9 @@ class BrowserSurface:
     def _on_preferences(self, message: Message) -> None:
         self.prefers_dark, self.prefers_reduced_motion = message["dark"], message["reduced_motion"]
         self.is_touch = message.get("touch", False)
+
+    def _on_key(self, message: Message) -> None:
+        self._send_input(KeyPressed(message["key"], message.get("shift", False), message.get("is_repeat", False)))
 
     def _on_wheel(self, message: Message) -> None:
         if message["panel"] in self.panels:

@@ -59,5 +59,5 @@ addEventListener("keydown", (event) => {
   if (!(isScrollingKey(event.key) && canScroll())) event.preventDefault();
   // A key that is held down must stop acting when it is released, so its repetitions do not accumulate.
   const skipRepetition = (last, next) => (event.repeat && last.key === next.key ? last : undefined);
-  send({ kind: "key", key, shift: event.shiftKey }, { droppable: true, merge: skipRepetition });
+  send({ kind: "key", key, shift: event.shiftKey, is_repeat: event.repeat }, { droppable: true, merge: skipRepetition });
 });

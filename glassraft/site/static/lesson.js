@@ -21,6 +21,10 @@ part("back").onclick = (event) => {
   leaveButtonAfterClick(event);
 };
 part("next").onclick = (event) => act(event, "next");
+// For the same reason, a held key presses a button only once.
+lesson.addEventListener("keydown", (event) => {
+  if (event.repeat && ["Enter", " "].includes(event.key) && event.target.closest("button")) event.preventDefault();
+});
 
 /** After a click or tap, Space should continue the lesson, as on the desktop, and not press the same button again. */
 function leaveButtonAfterClick(event) {
