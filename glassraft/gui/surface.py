@@ -145,6 +145,8 @@ class WindowRequest(NamedTuple):
     """For "scenario", the position of the scenario in its file, counted from 1."""
     step: int | None = None
     """For "lesson", the index of the step to show. By default, the lesson resumes where the learner left it."""
+    attempt: int | None = None
+    """With `step`, the number of the attempt to which the learner returns through a browser's history."""
 
 
 class Surface(Protocol):

@@ -5,6 +5,7 @@ The subclasses in playground_runner.py and real_cluster_runner.py execute the st
 
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
+from itertools import islice
 
 from glassraft.learning.lesson import LessonError, LessonPart, LessonStep, find_correct_choice, round_to_minutes
 from glassraft.learning.translations import ENGLISH_TRANSLATOR, Translator
@@ -18,8 +19,6 @@ class LessonStepWithOutcome:
     part_index: int
     step: LessonStep
     selected_choice: int | None = None
-    scored_choice: int | None = None
-    """The answer that the learner chose before the step first ran. Only this answer counts for the score."""
     transcript: Sequence[str] | None = None
     """Output lines that the step's commands produced, or None if the step has not run yet."""
     is_disturbed: bool = False
@@ -27,7 +26,7 @@ class LessonStepWithOutcome:
     is_skipped: bool = False
     """Whether the step ran without asking the learner, because the lesson was opened at a later point."""
     is_restored: bool = False
-    """Whether the learner saw the result in another window, from which `scored_choice` comes."""
+    """Whether the learner saw the result in another window, from which `selected_choice` comes."""
 
     @property
     def has_been_asked(self) -> bool:
@@ -40,6 +39,8 @@ class LessonRunner:
 
     is_quiz = False
     """Whether the progress is counted in questions instead of steps."""
+    attempt_number = 1
+    """The attempt to which the answers belong. See attempt.py."""
     is_step_running = False
     is_waiting_for_picture = False
     """Whether a window hides the result of a step on real processes, because it has not shown the whole step yet."""
@@ -102,6 +103,11 @@ class LessonRunner:
         return not (self.has_step_run or self.is_step_running or self.is_finished or self.is_learner_experimenting)
 
     @property
+    def is_answer_locked(self) -> bool:
+        """Whether the learner has returned to a question whose answer already counts."""
+        return self.can_learner_still_answer and self.current_step_with_outcome.has_been_asked
+
+    @property
     def nodes_about_to_time_out(self) -> Collection[int]:
         """The IDs of the nodes whose election timers the next commands fire, once the previous result has been left."""
         part = self.current_step_with_outcome.part_index
@@ -141,10 +147,10 @@ class LessonRunner:
             record for record in self.records if record.step.choices and not (record.is_skipped or record.is_disturbed)
         ]
         answered = [
-            record for record in questions if record.scored_choice is not None and record.transcript is not None
+            record for record in questions if record.selected_choice is not None and record.transcript is not None
         ]
         return sum(
-            record.scored_choice == find_correct_choice(record.step.choices, record.transcript or ())
+            record.selected_choice == find_correct_choice(record.step.choices, record.transcript or ())
             for record in answered
         ), len(questions)
 
@@ -153,12 +159,14 @@ class LessonRunner:
         return None
 
     def go_back(self) -> None:
-        """Go back to the current step's question, or to the previous step. Chosen answers are retained."""
+        """Go back to the current step's question, or to the previous step. A skipped one hides its result."""
         if self.has_step_run and not self.is_finished:
             self.has_step_run = False
         elif self.step_index:
             self.step_index -= 1
-            self.has_step_run = bool(self.current_step.pauses_to_show_result and self.current_step.lines)
+            record = self.current_step_with_outcome
+            is_open = record.step.choices and record.is_skipped
+            self.has_step_run = bool(record.step.pauses_to_show_result and record.step.lines and not is_open)
 
     def _move_to_next_step(self) -> None:
         self.step_index += 1
@@ -166,22 +174,19 @@ class LessonRunner:
 
     def select_choice(self, answer: int) -> None:
         """Record the learner's answer for the current step, if the step still accepts one."""
-        if self.can_learner_still_answer and answer < len(self.current_step.choices):
-            record = self.current_step_with_outcome
-            record.selected_choice = answer
-            if record.transcript is None and not record.is_restored:
-                record.scored_choice = answer
+        if self.can_learner_still_answer and not self.is_answer_locked and answer < len(self.current_step.choices):
+            self.current_step_with_outcome.selected_choice = answer
 
     @property
     def answers(self) -> dict[str, int | None]:
         """The scored answers in a form that can be saved. A question that was left unanswered has None."""
-        return {key: record.scored_choice for key, record in self._records_by_key.items() if record.has_been_asked}
+        return {key: record.selected_choice for key, record in self._records_by_key.items() if record.has_been_asked}
 
-    def restore_answers(self, answers: Mapping[str, int | None]) -> None:
-        """Adopt the `answers` of another window, except to questions that this one has asked."""
-        for key, record in self._records_by_key.items():
-            if key in answers and not record.has_been_asked and answers[key] in (None, *record.step.displayed_choices):
-                record.scored_choice = answers[key]
+    def restore_answers(self, answers: Mapping[str, int | None], end: int) -> None:
+        """Adopt the saved `answers` to the questions before the step with the index `end`."""
+        for key, record in islice(self._records_by_key.items(), end):
+            if key in answers and answers[key] in (None, *record.step.displayed_choices):
+                record.selected_choice = answers[key]
                 record.is_restored = True
                 record.is_skipped = False
 

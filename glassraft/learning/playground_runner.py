@@ -78,13 +78,11 @@ class PlaygroundLessonRunner(LessonRunner):
             self.advance_without_scoring()
 
     def advance_without_scoring(self) -> None:
-        """Do the same as `run_step_or_go_to_next`, but score the current step's question only if it is restored."""
+        """Do the same as `run_step_or_go_to_next`, but score the step's question only if it was asked before."""
         record = self.current_step_with_outcome
-        if record.is_restored:
-            record.selected_choice = record.scored_choice
-        else:
-            record.is_skipped = True
+        is_skipped = not record.has_been_asked
         self.run_step_or_go_to_next()
+        record.is_skipped = is_skipped
 
     def return_to_lesson(self) -> None:
         """Move the playground back to where the lesson is. The learner's own actions remain as a history branch."""
@@ -129,4 +127,5 @@ class PlaygroundLessonRunner(LessonRunner):
         current = self.playground.current
         self._positions[self.step_index] = self._positions[self.step_index]._replace(after=current)
         self.current_step_with_outcome.transcript = current.transcript
+        self.current_step_with_outcome.is_skipped = False
         self.has_step_run = True

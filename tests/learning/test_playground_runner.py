@@ -126,14 +126,16 @@ def test_score_counts_correct_answer_after_step_runs(runner):
     assert scores == [(0, 2), (0, 2), (1, 2), (1, 2), (1, 2), (2, 2)]
 
 
-def test_answer_changed_after_reveal_does_not_score(runner):
+@pytest.mark.parametrize("first_answer", [0, None])
+def test_answer_cannot_be_changed_after_the_result_was_shown(runner, first_answer):
     runner.run_step_or_go_to_next()
-    runner.select_choice(0)
+    if first_answer is not None:
+        runner.select_choice(first_answer)
     runner.run_step_or_go_to_next()
     runner.go_back()
     runner.select_choice(1)
     runner.run_step_or_go_to_next()
-    assert (runner.selected_choice, runner.correct_choice_index, runner.score) == (1, 1, (0, 2))
+    assert (runner.selected_choice, runner.correct_choice_index, runner.score) == (first_answer, 1, (0, 2))
 
 
 def test_return_to_lesson_restores_step_after_going_off_script(runner):

@@ -139,7 +139,8 @@ def test_verdict_says_whether_the_chosen_answer_is_right(visit):
     page.act("next")
     (right,) = page.lesson["answers"]
     assert page.lesson["verdict"] == f"The right answer is {right['letter']}."
-    page.act("back")
+    page = visit("lesson=1")
+    page.go_to_question()
     page.act("choose", choice=right["choice"])
     page.act("next")
     assert page.lesson["verdict"] == "That is right."

@@ -5,6 +5,7 @@ import json
 import pytest
 
 from glassraft.learning.course import MAX_QUIZ_POINTS
+from glassraft.site.app.bridge import Message
 from tests.site.visitor import Visitor, visit
 
 pytestmark = pytest.mark.thorough
@@ -22,6 +23,10 @@ def proceed(visitor: Visitor, until: int = 999, *, choice: int = 0) -> None:
 
 def stored(visitor: Visitor) -> str:
     return visitor.app.router.progress.store.read()
+
+
+def shown(visitor: Visitor) -> Message:
+    return visitor.page.last("lesson")["content"]
 
 
 @pytest.fixture(scope="module")
@@ -68,13 +73,85 @@ def test_score_survives_a_reload_and_the_next_attempt_starts_without_answers(who
         assert (visitor.window.guide.step_index, visitor.window.guide.answers) == (0, {})
 
 
-def test_link_to_an_early_step_changes_neither_the_saved_place_nor_the_first_answers():
+def test_link_to_an_early_step_of_the_quiz_changes_neither_the_saved_place_nor_the_first_answers():
+    with visit("quiz") as visitor:
+        proceed(visitor, 5)
+        before = stored(visitor)
+        visitor.open("quiz&step=1")
+        proceed(visitor, 3, choice=1)
+        assert stored(visitor) == before
+
+
+def test_link_to_a_rehearsed_question_of_a_lesson_asks_it_again_and_the_new_answer_counts():
     with visit("lesson=1") as visitor:
         proceed(visitor, 5)
-        before = json.loads(stored(visitor))["lesson 1"]
-        visitor.open("lesson=1&step=1")
+        first, second, *_ = visitor.window.guide.answers
+        visitor.open("lesson=1&step=2")
+        assert not any(answer["is_chosen"] for answer in shown(visitor)["answers"])
+        proceed(visitor, 2, choice=1)
+        visitor.open("lesson=1")
+        guide = visitor.window.guide
+        assert (guide.step_index, guide.answers[first], guide.answers[second]) == (5, 1, 0)
+
+
+@pytest.mark.parametrize("is_bookmark", [False, True])
+def test_score_page_of_a_finished_attempt_keeps_its_score_and_leaves_the_next_attempt_alone(whole_score, is_bookmark):
+    with visit("lesson=1") as visitor:
+        proceed(visitor)
+        fragment, entry_state = visitor.history_entry
+        visitor.open("lesson=1")
         proceed(visitor, 3, choice=1)
-        assert json.loads(stored(visitor))["lesson 1"] == before
+        answers = visitor.window.guide.answers
+        visitor.open(fragment, None if is_bookmark else entry_state)
+        assert visitor.window.guide.score == whole_score
+        visitor.press("Left", "Left")
+        visitor.open("lesson=1")
+        assert (visitor.window.guide.step_index, visitor.window.guide.answers) == (3, answers)
+
+
+@pytest.mark.parametrize("has_next_attempt_begun", [False, True])
+def test_review_that_is_left_and_resumed_keeps_its_score(whole_score, has_next_attempt_begun):
+    with visit("lesson=1") as visitor:
+        proceed(visitor)
+        visitor.press(*["Left"] * 6)
+        review = visitor.history_entry
+        visitor.open("lesson=1")
+        proceed(visitor, 3 if has_next_attempt_begun else 0, choice=1)
+        visitor.open(*review)
+        proceed(visitor, choice=1)
+        assert visitor.window.guide.score == whole_score
+
+
+@pytest.mark.lengthy
+def test_link_into_a_finished_quiz_of_an_earlier_release_shows_its_answers():
+    with visit("quiz") as before:
+        proceed(before)
+        guide = before.window.guide
+    record = {"step": 0, "answers": {}, "done": True, "final_answers": guide.answers}
+    with visit("quiz&step=20", json.dumps({"quiz": record})) as after:
+        proceed(after, choice=1)
+        assert after.window.guide.score == guide.score
+
+
+def test_older_history_entry_shows_the_answer_that_counts_and_accepts_no_other():
+    with visit("lesson=1") as visitor:
+        proceed(visitor, 1)
+        question = visitor.history_entry
+        proceed(visitor, 3, choice=1)
+        visitor.open(*question)
+        visitor.page.send("lesson_action", action="choose", choice=0)
+        answers = shown(visitor)["answers"]
+        assert [answer["choice"] for answer in answers if answer["is_chosen"]] == [1]
+        assert all(answer["is_locked"] for answer in answers)
+
+
+def test_question_that_a_link_has_skipped_is_asked_on_the_way_back_and_counts(whole_score):
+    with visit("lesson=1&step=4") as visitor:
+        while visitor.window.guide.step_index:
+            visitor.press("Left")
+            assert shown(visitor)["verdict"] == ""
+        proceed(visitor)
+        assert visitor.window.guide.score == whole_score
 
 
 def test_damaged_or_outdated_answers_are_ignored():

@@ -180,6 +180,32 @@ def test_back_and_forward_return_to_pages_as_they_were_left(page):
 
 
 @pytest.mark.lengthy
+def test_back_returns_to_a_node_that_does_not_fit_in_the_link(page):
+    go(page, "playground=" + encode_steps(["cluster 9 leader=n1"]), "playground")
+    page.locator("#surface").press("a")
+    assert "n10 is a follower" in " ".join(state(page)["nodes"])
+    page.get_by_role("navigation").get_by_role("link", name="Lessons").click()
+    page.wait_for_selector("body[data-view=lessons]")
+    page.go_back()
+    page.wait_for_selector("body[data-view=playground]")
+    assert "n10 is a follower" in " ".join(state(page)["nodes"])
+
+
+@pytest.mark.lengthy
+@pytest.mark.parametrize(("focus", "key"), [("#lesson-title", "Space"), ("#lesson-next", "Enter")])
+def test_held_key_does_not_reveal_the_next_question(page, focus, key):
+    go(page, "lesson=1&step=1", "lesson")
+    page.locator(focus).focus()
+    for _ in range(4):
+        page.keyboard.down(key)
+        state(page)
+    page.keyboard.up(key)
+    state(page)
+    assert page.locator("#lesson").get_attribute("data-step") == "2"
+    assert page.locator("#lesson-verdict").text_content() == ""
+
+
+@pytest.mark.lengthy
 def test_damaged_link_gets_a_message_that_is_only_text(page):
     truncated = "playground=" + encode_steps(["cluster 3", "timeout n1"])[:-5]
     go(page, truncated, "landing")

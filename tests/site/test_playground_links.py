@@ -34,3 +34,47 @@ def test_job_that_waits_for_a_leader_is_in_the_link_and_is_submitted_once():
         receiver.wait_for_frame()
         assert [job.name for job in receiver.window.model.metrics.jobs.values()] == ["a"]
         assert sum(line.startswith("propose") for line in receiver.window.playground.script_lines()) == 1
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    ("fragment", "keys"),
+    [(PAUSED_PLAYGROUND, ""), (PAUSED_PLAYGROUND, ","), ("game=1", ""), ("lesson=6&step=3", "")],
+    ids=["playground", "undone", "game", "lesson"],
+)
+def test_history_entry_keeps_the_moves_that_do_not_fit_in_a_link(fragment, keys):
+    with visit(fragment) as visitor:
+        for _ in range(5):
+            visitor.window.run_commands("machine")
+            visitor.page.send("tick")
+        visitor.press(*keys)
+        entry, script = visitor.history_entry, visitor.window.playground.script_lines()
+        visitor.open("lessons")
+        visitor.open(*entry)
+        assert (visitor.history_entry, visitor.window.playground.script_lines()) == (entry, script)
+        visitor.press(".")
+        assert len(visitor.window.playground.current.process_states) == 10
+
+
+@pytest.mark.parametrize(("keys", "view"), [("", (False, "story")), ("v", (True, "messages"))])
+def test_rewound_link_opens_in_the_view_of_its_sender(keys, view):
+    with visit(PAUSED_PLAYGROUND) as sender:
+        sender.press(*"1tf,", *keys)
+        with visit(sender.fragment) as receiver:
+            assert (receiver.window.view.shows_details, receiver.window.view.tab) == view
+
+
+def test_steps_that_another_window_has_prepared_open_in_the_script_tab():
+    with visit(PAUSED_PLAYGROUND) as visitor:
+        visitor.window.open_playground(["timeout n1"])
+        visitor.page.send("tick")
+        assert visitor.window.playground.current.children
+        assert visitor.window.view.tab == "script"
+
+
+def test_script_that_fails_leaves_the_playground_open():
+    with visit(PAUSED_PLAYGROUND) as visitor:
+        window = visitor.window
+        visitor.choose_files({"broken.txt": b"cluster 3\ncrash n7"})
+        assert visitor.message.startswith("broken.txt cannot be opened: its script fails")
+        assert visitor.window is window

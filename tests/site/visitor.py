@@ -37,9 +37,14 @@ class Visitor:
         """The latest message above the page and its command, or "" if there has been none."""
         return "".join(f"{each['text']} {each['command']}".strip() for each in self.page.received("message")[-1:])
 
-    def open(self, fragment: str) -> None:
+    @property
+    def history_entry(self) -> tuple[str, Any]:
+        """The arguments with which `open` returns here, as the browser's Back button or a reload does."""
+        return self.fragment, self.page.last("route").get("entry_state")
+
+    def open(self, fragment: str, entry_state: Any = None) -> None:
         self.page.messages.clear()
-        self.page.send("address", fragment=fragment, visit=1)
+        self.page.send("address", fragment=fragment, entry_state=entry_state, visit=1)
         self.page.send("tick")
 
     def press(self, *keys: str) -> None:

@@ -13,6 +13,8 @@ if TYPE_CHECKING:
 
 ANSWER_LETTERS: Final = "ABCDEF"
 
+AnswerMark = Literal["", "right", "wrong"]
+
 
 class AnswerText(NamedTuple):
     """A multiple-choice answer. `mark` is empty until the result of the step is revealed."""
@@ -22,7 +24,9 @@ class AnswerText(NamedTuple):
     letter: str
     text: str
     is_chosen: bool
-    mark: Literal["", "right", "wrong"]
+    mark: AnswerMark
+    is_locked: bool
+    """Whether the question is shown again, after the learner's answer has been counted."""
 
 
 class LessonText(NamedTuple):
@@ -74,12 +78,16 @@ def _list_answers(runner: "LessonRunner", *, is_revealed: bool) -> Sequence[Answ
     if is_revealed and right is None:
         return ()  # On its own, the chosen answer would look like the right one.
     return tuple(
-        AnswerText(
-            i, letter, step.choices[i].text, i == chosen, "" if right is None else "right" if i == right else "wrong"
-        )
+        AnswerText(i, letter, step.choices[i].text, i == chosen, _choose_mark(i, right), runner.is_answer_locked)
         for letter, i in zip(ANSWER_LETTERS, step.displayed_choices, strict=False)
         if not is_revealed or i in (chosen, right)
     )
+
+
+def _choose_mark(choice: int, right: int | None) -> AnswerMark:
+    if right is None:
+        return ""
+    return "right" if choice == right else "wrong"
 
 
 def _explain_result(runner: "LessonRunner") -> str:

@@ -10,9 +10,10 @@ from glassraft.gui.scene.side_tabs.figure_2_rules import FIGURE_2_RULES
 from glassraft.gui.surface import Surface, WindowRequest
 from glassraft.gui.windows.lesson import SimulatedLessonWindow
 from glassraft.learning import ui_strings
-from glassraft.learning.course import MAX_QUIZ_POINTS, QUIZ_SUBDIR, read_course, read_quiz
+from glassraft.learning.attempt import Attempt
+from glassraft.learning.course import QUIZ_SUBDIR, read_course, read_quiz
 from glassraft.learning.lesson import LessonPart
-from glassraft.learning.moved_steps import CURRENT_EDITION, find_step_to_resume
+from glassraft.learning.moved_steps import find_step_to_resume
 from glassraft.learning.playground_runner import PlaygroundLessonRunner
 from glassraft.learning.progress import LearnerProgress
 from glassraft.learning.translations import (
@@ -64,31 +65,20 @@ class CourseLessons:
             saved_step = self._find_saved_step(lesson.number)
         else:
             raise BadArgument(f"no lesson has the ID {request.number}; choose one from the list of lessons")
-        step = saved_step if request.step is None else request.step
-        kept_step = saved_step if step < saved_step else 0  # A link to an earlier step must not move the saved place.
-        has_attempt_ended = False
-
-        def save_progress_and_rules(guide: PlaygroundLessonRunner) -> None:
-            """Save the progress and the rules seen so far, because the next part starts with a new model."""
-            nonlocal has_attempt_ended
-            if not has_attempt_ended:  # Otherwise reviewing it would copy its answers into the next attempt.
-                self._save_attempt(name, guide, kept_step)
-            if guide.is_finished:
-                has_attempt_ended = True
-                self._save_result(name, guide)
-            self._save_seen_raft_rules(window.model.rule_usage.last_uses)
-
         guide = PlaygroundLessonRunner(parts, self.texts)
         guide.is_quiz = request.kind == "quiz"
+        attempt = Attempt(self._progress, name, guide, saved_step)
+
+        def save_progress_and_rules() -> None:
+            """Save the progress and the rules seen so far, because the next part starts with a new model."""
+            attempt.save()
+            self._save_seen_raft_rules(window.model.rule_usage.last_uses)
+
         try:
-            answers = self._progress.saved_answers(name)
-            if not answers and step >= guide.step_count:  # The page with the score was reloaded.
-                answers = self._progress.saved_answers(name, of_finished_attempt=True)
-                has_attempt_ended = request.step is not None
-            guide.restore_answers(answers)
-            guide.skip_to_step(step)
-            if request.step is None and guide.current_step_with_outcome.is_restored:
-                guide.advance_without_scoring()  # The learner left at its result.
+            if request.step is None:
+                attempt.resume()
+            else:
+                attempt.open_step(request.step, request.attempt)
             window = SimulatedLessonWindow(
                 guide,
                 label=title,
@@ -111,29 +101,6 @@ class CourseLessons:
         name = f"lesson {lesson_id}"
         step = self._progress.saved_lesson_step(name) + 1
         return find_step_to_resume(lesson_id, step, self._progress.saved_edition(name)) - 1
-
-    def _save_attempt(self, name: str, guide: PlaygroundLessonRunner, kept_step: int) -> None:
-        """Save the answers, and the current step or a later `kept_step`. At the end, prepare a new attempt."""
-        self._progress.reload()
-        guide.restore_answers(self._progress.saved_answers(name))  # Another window may have added some.
-        if not guide.is_finished:
-            step = max(guide.step_index, kept_step)
-            return self._progress.save_record_fields(name, step=step, edition=CURRENT_EDITION, answers=guide.answers)
-        self._progress.save_record_fields(name, step=0, answers={}, done=True, final_answers=guide.answers)
-
-    def _save_result(self, name: str, guide: PlaygroundLessonRunner) -> None:
-        """Save what the page with the score shows, without changing an attempt that has begun since."""
-        self._progress.reload()
-        if guide.is_quiz:
-            self._save_quiz_score(guide)
-        self._progress.save_record_fields(name, done=True, final_answers=guide.answers)
-
-    def _save_quiz_score(self, guide: PlaygroundLessonRunner) -> None:
-        """Save the best score. Questions that a link has skipped earn no points."""
-        right, _ = guide.score
-        points = round(MAX_QUIZ_POINTS * right / guide.question_count, 1)
-        best = max(points, self._progress.best_score(QUIZ_SUBDIR) or 0.0)
-        self._progress.save_record_fields(QUIZ_SUBDIR, best=best)
 
     def _save_seen_raft_rules(self, applied: Iterable[str]) -> None:
         """Add the names of the `applied` Raft rules to the learner's progress. Write only if a rule is new."""

@@ -172,7 +172,7 @@ class SimulatedLessonWindow(LessonWindowBase, PlaygroundWindow):
         label: str = "",
         theme: Theme = LIGHT_THEME,
         *,
-        save_progress: Callable[[PlaygroundLessonRunner], None] = lambda guide: None,
+        save_progress: Callable[[], None] = lambda: None,
         animate: bool = True,
         next_lesson: int | None = None,
         has_next_lesson: bool = False,
@@ -196,7 +196,7 @@ class SimulatedLessonWindow(LessonWindowBase, PlaygroundWindow):
             self.playback.go_to_present()
             return self._leave_step_after_animation()
         if self.guide.is_learner_experimenting:
-            self._save_progress(self.guide)  # Record what the user saw outside the lesson before that run is hidden.
+            self._save_progress()  # Record what the user saw outside the lesson before that run is hidden.
             return self._run_lesson_step(self.guide.return_to_lesson)
         if not self.guide.is_finished:
             animate = self.animate and not self.surface.prefers_reduced_motion
@@ -244,6 +244,6 @@ class SimulatedLessonWindow(LessonWindowBase, PlaygroundWindow):
             if animate and self._playground_state.model.now > start_time:
                 self._playground_state.start_animated_replay(start_time)
         self._show_current_step()
-        self._save_progress(self.guide)
+        self._save_progress()
         if animate:  # The step may have had no events to animate.
             self._leave_step_after_animation()

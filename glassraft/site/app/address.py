@@ -5,8 +5,9 @@ the meaning of a field never changes. Unknown fields are ignored, because mail a
 """
 
 import re
+from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import Final
+from typing import Final, NamedTuple
 from urllib.parse import quote, unquote
 
 from glassraft.errors import GlassraftError
@@ -41,6 +42,20 @@ class LinkError(GlassraftError):
     """A link is damaged, exceeds a limit, or names something that does not exist."""
 
 
+class EntryState(NamedTuple):
+    """What an entry of the browser's history remembers besides its link. A link from elsewhere cannot supply it."""
+
+    attempt: int | None = None
+    """The number of the attempt at a lesson or the quiz."""
+    steps: Sequence[str] = ()
+    """All steps after a playground's setup, if the link lacks some of them."""
+    back: int = 0
+    """The number of the last of `steps` that are undone."""
+
+
+NO_ENTRY_STATE: Final = EntryState()
+
+
 @dataclass(frozen=True, slots=True)
 class Address:
     """A place on the site and a moment in it. A field that has its default value is left out of the link."""
@@ -64,9 +79,12 @@ class Address:
     """The encoded steps that the user added to a lesson or a game."""
     back: int = 0
     """The number of a playground's last steps that are undone."""
+    tab: str = ""
+    """The selected tab of a playground, unless it is the one that a playground begins with."""
     at_s: float | None = None
     """The time at which a replay is paused, from its start."""
     language: str = ""
+    entry_state: EntryState = NO_ENTRY_STATE
 
     @property
     def view(self) -> str:
@@ -85,6 +103,7 @@ class Address:
             "undo": self.undo,
             "moves": self.moves,
             "back": self.back,
+            "tab": self.tab,
             "at": self.at_s is not None and f"{self.at_s:.3f}",
             "lang": self.language,
         }
@@ -125,6 +144,7 @@ def parse_address(fragment: str) -> Address:
         undo=parse_number(fields.get("undo", "0"), "undo"),
         moves=fields.get("moves", ""),
         back=parse_number(fields.get("back", "0"), "back"),
+        tab=fields.get("tab", ""),
         at_s=float(fields["at"]) if "at" in fields else None,
         language=fields.get("lang", ""),
     )

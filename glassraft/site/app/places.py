@@ -22,12 +22,22 @@ from glassraft.learning.moved_steps import locate_step
 from glassraft.learning.playground_runner import PlaygroundLessonRunner
 from glassraft.learning.translations import ENGLISH_TRANSLATOR, load_translators
 from glassraft.playground.playground import Playground
-from glassraft.site.app.address import Address, LinkError, address_of_lesson_step, parse_address, parse_number, shorten
+from glassraft.site.app.address import (
+    Address,
+    EntryState,
+    LinkError,
+    address_of_lesson_step,
+    parse_address,
+    parse_number,
+    shorten,
+)
 from glassraft.site.app.playground_links import (
     decode_steps,
     describe_moves,
     describe_script,
     encode_steps,
+    remember_branch,
+    restore_branch,
     restore_moves,
     undo_steps,
 )
@@ -38,6 +48,7 @@ ROOT: Final = Path(__file__).parents[3]
 """The directory that contains the lessons and the documents of the course."""
 
 GAME_FILE: Final = f"classic/{CHALLENGE_LESSON_FILE_STEM}.txt"
+FIRST_TAB: Final = "story"
 MAX_NAME_LENGTH: Final = 100
 """Number of characters that are used of a name or a search query in a link."""
 
@@ -47,6 +58,23 @@ class OpenPlace(NamedTuple):
 
     window: Window
     describe: Callable[[], Address]
+
+    def follow(self, before: Address) -> tuple[Address, str]:
+        """Return the address of what is shown, and the reason why a link to it would not work, if there is one.
+
+        If the moves exceed a link's limits, the link remains that of `before`, and the history entry keeps them.
+        """
+        try:
+            address, problem = self.describe(), ""
+            parse_address(address.fragment)
+        except LinkError as error:
+            address, problem = before, f"This moment does not fit in a link: {error}. Press W to save it as a script."
+        if isinstance(window := self.window, PlaygroundWindow):
+            can_redo = address.view == "playground" and window.playground.current.children
+            if problem or (can_redo and not address.back):  # A link leaves out the undone steps that do not fit.
+                state = remember_branch(window.playground, address.entry_state, is_running=window.clock.is_running)
+                address = replace(address, entry_state=state)
+        return address, problem
 
 
 def address_of_request(request: WindowRequest) -> Address:
@@ -59,7 +87,8 @@ def address_of_request(request: WindowRequest) -> Address:
         case "playground" if request.script:
             steps = Playground.split_into_steps(request.script.splitlines())
             check_steps(steps)
-            return parse_address(Address("playground", encode_steps(steps), back=request.back).fragment)
+            tab = "script" if request.back else ""  # It lists the steps that the asking window has prepared.
+            return parse_address(Address("playground", encode_steps(steps), back=request.back, tab=tab).fragment)
         case "playground":
             return Address("playground")
         case "scenario" if request.file == GAME_FILE:
@@ -80,6 +109,13 @@ class Places:
         """Create the window for an address. If this raises `GlassraftError`, the surface must be reset."""
         if address.language:
             self._use_language(address.language)
+        place = self._open_link(address)
+        if address.entry_state.steps and isinstance(place.window, PlaygroundWindow):
+            place.window.clock.is_running = False
+            restore_branch(place.window.playground, address.entry_state)
+        return place
+
+    def _open_link(self, address: Address) -> OpenPlace:
         match address.place:
             case "lesson":
                 lesson_id, step = locate_step(parse_number(address.value, "lesson"), address.step, address.edition)
@@ -104,6 +140,7 @@ class Places:
             self._progress.link_language = name
 
     def _open_lesson(self, request: WindowRequest, address: Address) -> OpenPlace:
+        request = request._replace(attempt=address.entry_state.attempt)
         window = self._windows.create(
             request, self._surface, self._theme, step=address.step - 1 if address.step else None
         )
@@ -126,13 +163,15 @@ class Places:
             playground.close()
             raise
         window.on_close(playground.close)
+        window.view.tab = next((name for name, _ in window.view.tabs if name == address.tab), FIRST_TAB)
 
         def describe() -> Address:
             is_running = window.clock.is_running
+            tab = "" if window.view.tab == FIRST_TAB else window.view.tab
             if not has_script and all(is_running and step.played_s for step in playground.steps[1:]):
-                return Address("playground", address.value)
+                return Address("playground", address.value, tab=tab)
             script, back = describe_script(playground, is_running=is_running)
-            return Address("playground", script, back=back)
+            return Address("playground", script, back=back, tab=tab)
 
         return OpenPlace(window, describe)
 
@@ -186,9 +225,8 @@ def _restore_lesson(guide: PlaygroundLessonRunner, address: Address) -> None:
     if address.answer and not guide.is_finished:
         if address.answer not in list(ANSWER_CHOICE_LETTERS[: len(step.choices)]):
             raise LinkError(f"step {guide.step_index + 1} has no answer {shorten(address.answer)}")
-        choice = ANSWER_CHOICE_LETTERS.index(address.answer)
-        guide.select_choice(choice)
-        guide.current_step_with_outcome.selected_choice = choice  # After the result, it is shown but not scored.
+        if not (record := guide.current_step_with_outcome).has_been_asked:  # Otherwise the learner's own answer counts.
+            record.selected_choice = ANSWER_CHOICE_LETTERS.index(address.answer)
     _restore_experiment(guide.playground, address)
 
 
@@ -209,6 +247,7 @@ def _describe_lesson(guide: PlaygroundLessonRunner, place: Address) -> Address:
         undo=undo,
         moves=moves,
         language=_language_in_link(guide.translate.language),
+        entry_state=EntryState(guide.attempt_number),
     )
 
 

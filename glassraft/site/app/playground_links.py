@@ -15,7 +15,7 @@ from typing import Final
 
 from glassraft.playground.history_tree import HistoryStep
 from glassraft.playground.playground import Playground
-from glassraft.site.app.address import LinkError
+from glassraft.site.app.address import EntryState, LinkError
 from glassraft.site.app.script_limits import add_steps, check_results, check_steps
 from glassraft.util.plurals import format_count
 
@@ -63,10 +63,20 @@ def _check_size(data: bytes) -> None:
 def describe_script(playground: Playground, *, is_running: bool = False) -> tuple[str, int]:
     """Return the encoded steps of the current branch, including those that can be redone, and the number of those.
 
-    While the simulation runs, the step that is still growing is left out: browsers limit how often an address changes.
-
     Raises:
         LinkError: A link with these steps would be rejected.
+    """
+    steps, back = _list_branch(playground, is_running=is_running)
+    if back:
+        with suppress(LinkError):  # The current moment may fit without the undone steps.
+            return _encode(steps), back
+    return _encode(steps[: len(steps) - back]), 0
+
+
+def _list_branch(playground: Playground, *, is_running: bool) -> tuple[list[HistoryStep], int]:
+    """Return the steps of the current branch, and the number of those that can be redone.
+
+    While the simulation runs, the step that is still growing is left out: browsers limit how often an address changes.
     """
     last = playground.current
     while last.children:
@@ -75,10 +85,7 @@ def describe_script(playground: Playground, *, is_running: bool = False) -> tupl
     back = len(steps) - sum(not step.error for step in playground.current.path_from_root)
     if is_running and not back and last.played_s:
         steps.pop()
-    if back:
-        with suppress(LinkError):  # The current moment may fit without the undone steps.
-            return _encode(steps), back
-    return _encode(steps[: len(steps) - back]), 0
+    return steps, back
 
 
 def describe_moves(playground: Playground, start: HistoryStep) -> tuple[int, str]:
@@ -109,6 +116,20 @@ def _try_encode(steps: tuple[str, ...]) -> str | LinkError:
 def restore_moves(playground: Playground, moves: str) -> None:
     if moves:
         add_steps(playground, decode_steps(moves))
+
+
+def remember_branch(playground: Playground, state: EntryState, *, is_running: bool) -> EntryState:
+    """Add the steps of the current branch to the state of a history entry."""
+    steps, back = _list_branch(playground, is_running=is_running)
+    return state._replace(steps=[step.line for step in steps[1:]], back=back)
+
+
+def restore_branch(playground: Playground, state: EntryState) -> None:
+    """Run the steps of `remember_branch`. The limits of a link do not apply, because the user has run them before."""
+    playground.go_to_step(playground.root)
+    for step in state.steps:
+        playground.run_step(step)
+    undo_steps(playground, state.back)
 
 
 def undo_steps(playground: Playground, count: int) -> None:

@@ -7,13 +7,14 @@ The modules of the windows are imported when they are first needed, so that the 
 """
 
 from collections.abc import Callable
+from dataclasses import replace
 from typing import TYPE_CHECKING, Final, Literal
 
 from glassraft.errors import GlassraftError
 from glassraft.gui.drawing.theme import Theme
 from glassraft.gui.surface import WindowRequest
 from glassraft.gui.windows.base import Window
-from glassraft.site.app.address import Address, LinkError, parse_address
+from glassraft.site.app.address import Address, EntryState, LinkError, parse_address
 from glassraft.site.app.bridge import Bridge, Message
 from glassraft.site.app.progress import BrowserProgress
 from glassraft.site.app.surface import BrowserSurface
@@ -39,8 +40,8 @@ class Router:
         self._bridge, self._surface = bridge, surface
         self._run: RecordedRun | None = None
         """The latest run that was opened from files. It is kept for the back and forward buttons."""
-        self._describe: Callable[[], Address] | None = None
-        """Returns the address of what the window shows now. None if the window does not determine the address."""
+        self._describe: Callable[[Address], tuple[Address, str]] | None = None
+        """The window's `OpenPlace.follow`. None if the window does not determine the address."""
         self._listeners: list[Callable[[Window | None], None]] = []
         self._visit = 0
         self._link_problem = ""
@@ -106,7 +107,7 @@ class Router:
         except LinkError as error:
             self._show_landing_page("keep", self._release_window())
             return self._report_bad_link(error)
-        self._open_address(address, "replace")
+        self._open_address(replace(address, entry_state=EntryState(*message.get("entry_state") or ())), "replace")
 
     def _open_address(self, address: Address, history: HistoryAction) -> None:
         theme = self._release_window()
@@ -133,8 +134,9 @@ class Router:
             return self._run.create_window(self._surface, theme, self._on_unusable_run)
         from glassraft.site.app.places import Places
 
-        window, self._describe = Places(self._surface, self.progress, theme).open(address)
-        return window
+        place = Places(self._surface, self.progress, theme).open(address)
+        self._describe = place.follow
+        return place.window
 
     def _show_landing_page(self, history: HistoryAction, theme: Theme) -> None:
         self._release_window()
@@ -154,7 +156,7 @@ class Router:
     def _enter(self, window: Window | None, address: Address, history: HistoryAction) -> None:
         self.address, self._link_problem = address, RUN_HAS_NO_LINK if address.place == "run" else ""
         if self._describe is not None:
-            self.address, self._link_problem = self._current_address(self._describe)
+            self.address, self._link_problem = self._describe(address)
         self._send_route(history)
         self._set_window(window)
 
@@ -190,20 +192,11 @@ class Router:
 
     # The address
 
-    def _current_address(self, describe: Callable[[], Address]) -> tuple[Address, str]:
-        """Return the address of what is shown, and the reason why a link to it would not work, if there is one."""
-        try:
-            address = describe()
-            parse_address(address.fragment)
-        except LinkError as error:
-            return self.address, f"This moment does not fit in a link: {error}. Press W to save it as a script."
-        return address, ""
-
     def _update_address(self) -> None:
         if self._describe is None:
             return
         before = self.address
-        address, problem = self._current_address(self._describe)
+        address, problem = self._describe(before)
         if (address, problem) != (before, self._link_problem):
             self.address, self._link_problem = address, problem
             is_same_page = address.place == before.place and (address.place != "rule" or address.value == before.value)
@@ -214,6 +207,7 @@ class Router:
             "route",
             view=self.address.view,
             fragment=self.address.fragment,
+            entry_state=self.address.entry_state,
             history=history,
             link_problem=self._link_problem,
             visit=self._visit,

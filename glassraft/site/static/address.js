@@ -12,6 +12,7 @@ const isFramed = window.self !== window.top;
 let isEmbedded = false;
 let visit = 0; // Counts the user's navigations, so that a late message about the previous one can be ignored.
 let fragment = "";
+let entryState = null; // What the history entry remembers besides its link; see `EntryState` in site/app/address.py.
 let linkProblem = "";
 let replaceTimer = null;
 
@@ -26,15 +27,19 @@ function readAddress() {
   document.body.toggleAttribute("data-embed", isEmbedded);
   fragment = fields.filter((field) => !/^embed(=|$)/.test(field)).join("&");
   fullPageLink.href = url(fragment);
+  entryState = history.state;
   linkProblem = "";
   hideMessage();
-  send({ kind: "address", fragment, visit: ++visit }, { latestOnly: true });
+  send({ kind: "address", fragment, entry_state: entryState, visit: ++visit }, { latestOnly: true });
 }
 
 function writeAddress(method) {
   const target = url([fragment, isEmbedded && "embed"].filter(Boolean).join("&"));
   try {
-    if (target !== location.href) history[method](null, "", target);
+    const isNew = target !== location.href;
+    if (isNew || JSON.stringify(entryState) !== JSON.stringify(history.state)) {
+      history[isNew ? method : "replaceState"](entryState, "", target);
+    }
   } catch {
     // The browser has refused. The page works without it, and "Copy link" does not depend on it.
   }
@@ -42,11 +47,11 @@ function writeAddress(method) {
 
 function replaceSoon() {
   if (replaceTimer !== null) return;
-  const before = fragment;
+  const [fragmentBefore, stateBefore] = [fragment, entryState];
   writeAddress("replaceState");
   replaceTimer = setTimeout(() => {
     replaceTimer = null;
-    if (fragment !== before) replaceSoon();
+    if (fragment !== fragmentBefore || entryState !== stateBefore) replaceSoon();
   }, REPLACE_INTERVAL_MS);
 }
 
@@ -75,6 +80,7 @@ on("route", (route) => {
   if (route.history === "push") hideMessage();
   if (isNewEntry) writeAddress("replaceState");
   fragment = route.fragment;
+  entryState = route.entry_state;
   fullPageLink.href = url(fragment);
   if (isNewEntry) writeAddress("pushState");
   else replaceSoon();

@@ -49,12 +49,12 @@ function showAnswers(answers, isNewQuestion) {
     if (hadFocus) focusQuietly(part("next"));
   }
   group.hidden = !answers.length;
-  answers.forEach(({ letter, text, is_chosen, mark }, index) => {
+  answers.forEach(({ letter, text, is_chosen, mark, is_locked }, index) => {
     const button = group.children[index];
     setText(button.firstChild, letter);
     setText(button.lastChild, text);
     Object.assign(button.dataset, { mark, symbol: MARKS[mark] ?? "" });
-    Object.assign(button, { ariaPressed: String(is_chosen) }).setAttribute("aria-disabled", Boolean(mark));
+    Object.assign(button, { ariaPressed: String(is_chosen) }).setAttribute("aria-disabled", Boolean(mark) || is_locked);
   });
 }
 

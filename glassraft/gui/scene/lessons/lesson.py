@@ -106,7 +106,8 @@ def _draw_lesson_step(context: RenderContext, lesson: LessonText, style: TextSty
     for answer in lesson.answers:
         box = Box(PADDING, y - 6, PADDING + max_width, y - 6 + style.choice_height - 4)
         shapes += _draw_answer_choice(context, answer, box, style.choice_font)
-        areas.append(ClickableArea(("choice", answer.choice), box))
+        if not answer.is_locked:
+            areas.append(ClickableArea(("choice", answer.choice), box))
         y += style.choice_height
     if result := lesson.explanation or lesson.violation:
         y += 4
@@ -135,7 +136,7 @@ def _draw_answer_choice(context: RenderContext, answer: AnswerText, box: Box, fo
         )
         mark = glyphs.scale_polygon(figure, 5.5)
         yield Polygon(f"{key} mark", box.x0 + 16, middle, mark, colour, background=fill, layer=ZOrder.TOP)
-    ink = theme.muted if answer.mark == "wrong" else theme.ink
+    ink = theme.muted if answer.mark == "wrong" or answer.is_locked else theme.ink
     yield Text(f"{key} words", box.x0 + 34, middle, answer.text, ink, font, max_width=box.width - 44, layer=ZOrder.TOP)
 
 
