@@ -15,13 +15,14 @@ from glassraft.lab.class_grading.partial_credit import list_known_outcomes
 from glassraft.lab.class_grading.submissions import MAX_SOURCE_BYTES, find_submissions
 from glassraft.lab.errors import StudentError
 from glassraft.lab.grader import follow_plan, make_plan
-from glassraft.lab.loading import SKELETON_PATH, SNAPSHOT_REFERENCE_PATH, load_source
+from glassraft.lab.loading import REFERENCE_PATH, SKELETON_PATH, SNAPSHOT_REFERENCE_PATH, load_source
 from glassraft.lab.verdict import LOAD_CHECK
 from tests.lab.class_files import parse_csv, write_files
 from tests.lab.variants import REFERENCE
 
 DRAFT = REFERENCE.replace("if len(self.votes) >= self.majority", "if False")
-RENAMED = REFERENCE.replace("class Raft(", "class Mine(") + "\nRaft = Mine\n"
+WITHOUT_RAFT = REFERENCE.replace("class Raft(", "class Mine(")
+RENAMED = WITHOUT_RAFT + "\nRaft = Mine\n"
 IMPORTER = "from glassraft.lab.reference import Raft\n"
 
 
@@ -237,6 +238,7 @@ def test_python_that_is_older_than_the_students_grades_no_class(tmp_path, monkey
 CHECKOUT = {
     "glassraft/lab/skeleton.py": SKELETON_PATH.read_bytes(),
     "glassraft/lab/reference.py": REFERENCE + "old = 1",
+    "glassraft/raft/extensions/handlers.py": WITHOUT_RAFT,
     "tests/lab/solutions/literal.py": REFERENCE + "other = 1",
     "tests/released/old.tar.xz": "?",
     "tests/gui/run.jsonl.gz": "?",
@@ -256,7 +258,7 @@ def test_files_of_glassraft_and_of_a_virtual_environment_are_not_the_students(tm
     files = {root + path: text for path, text in (CHECKOUT | {name: DRAFT}).items()}
     write_files(tmp_path / "ada", {"all.zip": zip_files(files)} if is_zipped else files)
     [work], _ = find_submissions(tmp_path)
-    assert ([file.source for file in work.candidates], work.unopened) == ([DRAFT.encode()], [])
+    assert ([file.source for file in work.candidates], work.unopened, work.without_raft) == ([DRAFT.encode()], [], [])
 
 
 @pytest.mark.parametrize("skeleton", ["lab/my_raft.py", "glassraft/lab/skeleton.py"])
@@ -342,12 +344,58 @@ def test_class_that_is_assigned_to_raft_is_a_solution(grade_class, ending):
         pytest.param(f"from my_raft import helper\n{RENAMED}", id="unused import"),
         pytest.param(f"{RENAMED}'''Replaces my_raft.Raft.'''\n", id="mention"),
         pytest.param(f"{RENAMED}if __name__ == '__main__':\n    from my_raft import Raft\n", id="guarded import"),
+        pytest.param(f"import my_raft\n{RENAMED}", id="unused module"),
+        pytest.param(f"from my_raft import (helper)\n{RENAMED}", id="parentheses"),
+        pytest.param(f"{WITHOUT_RAFT}SIZE, Raft = 3, Mine\n", id="tuple"),
+        pytest.param(f"{WITHOUT_RAFT}SIZE = 3; Raft = Mine\n", id="semicolon"),
+        pytest.param(f"{WITHOUT_RAFT}if True: Raft = Mine\n", id="one line"),
+        pytest.param(f"{WITHOUT_RAFT}print(Raft := Mine)\n", id="expression"),
+        pytest.param(f'QUOTES = \'"""\'\n{RENAMED}"""The end."""\n', id="quotes in a string"),
     ],
 )
 def test_renamed_class_competes_with_a_draft(tmp_path, source):
     write_files(tmp_path, {"a/my_raft.py": DRAFT, "a/final.py": source})
     [work], _ = find_submissions(tmp_path)
     assert [file.name for file in work.candidates] == ["my_raft.py", "final.py"]
+
+
+@pytest.mark.parametrize("is_zipped", [False, True])
+@pytest.mark.parametrize(
+    ("name", "source"),
+    [
+        pytest.param("final.py", WITHOUT_RAFT, id="no Raft"),
+        pytest.param("final.txt", WITHOUT_RAFT, id="another suffix"),
+        pytest.param("final.py", WITHOUT_RAFT + "def broken(\n", id="syntax error"),
+        pytest.param("final.py", WITHOUT_RAFT + "globals()['Raft'] = Mine\n", id="hidden binding"),
+        pytest.param("final.py", f"import my_raft\n{RENAMED}OLD = my_raft.Raft\n", id="uses the draft"),
+    ],
+)
+@pytest.mark.thorough
+@pytest.mark.sampled(10, others="lengthy")
+def test_leftover_does_not_decide_the_mark_of_a_renamed_solution(grade_class, is_zipped, name, source):
+    leftovers = {"draft": DRAFT, "skeleton": SKELETON_PATH.read_bytes(), "correct": REFERENCE}
+    files = {}
+    for student, leftover in leftovers.items():
+        own = {"my_raft.py": leftover, name: source}
+        files |= {f"{student}/{path}": text for path, text in ({"a.zip": zip_files(own)} if is_zipped else own).items()}
+    rows = grade_class(files)
+    assert {student: row["mark"] for student, row in rows.items()} == {"draft": "", "skeleton": "", "correct": "20.0"}
+    assert name in rows["draft"]["doubt"]
+
+
+@pytest.mark.thorough
+def test_files_that_are_no_better_solution_leave_a_low_mark_in_place(grade_class):
+    files = {
+        "a/my_raft.py": DRAFT,
+        "a/test_mine.py": "class Peer(Node):\n    def on_request_vote(self, request): return self.answer\n",
+        "a/notes.py": "'''\nclass Raft(Node):\n'''",
+        "a/report.txt": f"This is what I wrote:\n{WITHOUT_RAFT}",
+        "a/interface.py": REFERENCE_PATH.with_name("interface.py").read_bytes(),
+        "a/reference.py": REFERENCE,
+        "b/my_raft.py": DRAFT,
+    }
+    rows = grade_class(files)
+    assert rows["a"]["mark"] == rows["b"]["mark"] != ""
 
 
 @pytest.mark.parametrize("name", ["report.txt", "my_raft.py.orig"])

@@ -9,6 +9,7 @@ GENERATED_DIRECTORIES: Final = ("__MACOSX", "__pycache__", "site-packages")
 _FOREIGN_PATHS_BY_MARKER: Final = {
     PurePath("glassraft/lab/skeleton.py"): (
         "tests",
+        "glassraft/raft",
         "glassraft/lab/reference.py",
         "glassraft/lab/reference_snapshots.py",
     ),

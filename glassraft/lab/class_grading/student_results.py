@@ -43,6 +43,10 @@ def grade_student(
         doubts.insert(0, f"Several solutions earn different marks: {listed}. Keep only one.")
     if work.unopened and max(marks) < scheme.max_mark:
         doubts.append(f"A better solution may be in {work.unopened[0]}. Extract what you need, and delete it.")
+    if work.without_raft and max(marks) < scheme.max_mark:
+        doubts.append(
+            f"{work.without_raft[0]} has handlers, but no `class Raft(Node)`. Rename its class, or delete it."
+        )
     return results[marks.index(max(marks))]._replace(doubt=" ".join(doubts))
 
 
