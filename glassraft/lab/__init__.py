@@ -6,6 +6,7 @@ snapshot_interface.py and reference_snapshots.py extend them for the optional sn
 Every use of a student's file goes through three modules. loading.py compiles it, student_node.py calls its handlers
 and checks their types, and adapter.py makes it a `Server` that the simulator, the playground and a real node can run.
 snapshot_adapter.py and snapshot_transfer.py connect a `SnapshotNode` to that server's snapshot files.
+student_playground.py runs that server in a playground, which playground_window.py shows.
 
 grader.py runs the checks: handler_checks/ tests single handlers, and runs/ has the scenarios and random seeds. These
 use a small simulator of their own, which takes one message at a time, so that a failure can be shrunk message by

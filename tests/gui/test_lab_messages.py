@@ -10,7 +10,7 @@ from glassraft.gui.windows import frame_loop
 from glassraft.gui.windows.main import MainWindow
 from glassraft.gui.windows.playground import PlaygroundWindow
 from glassraft.lab.cli import main
-from glassraft.lab.commands.playground import create_playground
+from glassraft.lab.student_playground import create_playground
 from glassraft.playground.playground import Playground
 from tests.gui.drivers import PlaygroundDriver, WindowDriver, panel_texts
 from tests.lab.variants import REFERENCE, load_variant
@@ -40,6 +40,39 @@ def test_window_warns_for_as_long_as_the_file_differs_from_its_code(screen, monk
     monkeypatch.setattr(frame_loop, "create_desktop_surface", lambda launchers: screen.create_surface())
     monkeypatch.setattr(MainWindow, "run", edit_and_revert)
     assert not main([command[0], str(file), *command[1:]])
+    assert len(windows) == 1
+
+
+def test_enter_repeats_the_moves_on_the_edited_file_if_it_starts(screen, monkeypatch, tmp_path, capsys):
+    file, windows = tmp_path / "my_raft.py", []
+    file.write_text(REFERENCE.replace("self.votes.add(peer)", "pass"), "utf-8")
+
+    def edit_and_restart(window):
+        windows.append(window)
+        with closing(window):
+            driver = PlaygroundDriver(window, screen)
+
+            def restart(source):
+                file.write_text(source, "utf-8")
+                driver.press("Return")
+                driver.wait_for_frames(2)
+
+            driver.fire_timer(1)
+            driver.perform_step(lambda: driver.press("f"))
+            restart("class Raft(:")
+            assert "my_raft.py, line 1: SyntaxError" in capsys.readouterr().out
+            assert (cluster_shows(driver, "cannot start"), window.model.node(1).role) == (True, "candidate")
+            driver.wait_until(lambda: cluster_shows(driver, "old code"))
+            restart(REFERENCE)
+            assert window.model.leader.id == 1
+            driver.wait_until(lambda: not cluster_shows(driver, "old code"))
+            driver.perform_step(lambda: window.run_commands("heartbeat n1"))
+            restart(REFERENCE.replace("self.votes.add(peer)", "pass"))
+            assert cluster_shows(driver, "skipped 1 move")
+
+    monkeypatch.setattr(frame_loop, "create_desktop_surface", lambda launchers: screen.create_surface())
+    monkeypatch.setattr(MainWindow, "run", edit_and_restart)
+    assert not main(["playground", str(file)])
     assert len(windows) == 1
 
 

@@ -4,9 +4,9 @@ from contextlib import closing
 
 from glassraft.gui.event_sources.base import RecordedEventSource
 from glassraft.gui.windows.playground import PlaygroundWindow
-from glassraft.lab.commands.playground import create_playground
 from glassraft.lab.grader import record
 from glassraft.lab.loading import SNAPSHOT_REFERENCE_PATH, load_file
+from glassraft.lab.student_playground import create_playground
 from tests.gui.drivers import PlaygroundDriver, panel_texts
 from tests.lab.variants import load_variant
 

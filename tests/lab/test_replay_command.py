@@ -22,8 +22,8 @@ from glassraft.gui.scene import RenderContext, draw_panel
 from glassraft.gui.scene.overlays import verdict_banner
 from glassraft.gui.view_state import DEFAULT_TABS, ViewState
 from glassraft.lab.cli import main
-from glassraft.lab.commands.playground import create_playground
 from glassraft.lab.grader import record
+from glassraft.lab.student_playground import create_playground
 from glassraft.narration.log_filter import LogFilter
 from glassraft.narration.log_narrator import LogNarrator
 from tests.gui.simulated_viewing import read_recording

@@ -8,8 +8,8 @@ import pytest
 
 from glassraft.events.types import validate_event
 from glassraft.lab.adapter import server_class, without_extensions
-from glassraft.lab.commands.playground import create_playground
 from glassraft.lab.loading import SNAPSHOT_REFERENCE_PATH, load_source
+from glassraft.lab.student_playground import create_playground
 from glassraft.simulation.faults import kinds
 from glassraft.simulation.faults.fault_schedule import FaultSchedulePhase, draw_fault_schedule
 from glassraft.simulation.scenario import ScenarioError

@@ -1,13 +1,13 @@
 """Tests of a student's Raft in the playground."""
 
-from contextlib import ExitStack
+from contextlib import ExitStack, closing
 
 import pytest
 
 from glassraft.events.types import validate_event
 from glassraft.gui.controllers.playground import PlaygroundControls
-from glassraft.lab.commands.playground import create_playground
 from glassraft.lab.errors import StudentError
+from glassraft.lab.student_playground import create_playground, repeat_moves
 from glassraft.simulation.scenario import ScenarioError
 from tests.lab.playground_models import model_of
 from tests.lab.variants import load_class, load_variant
@@ -53,6 +53,31 @@ def test_script_that_ends_in_an_exception_runs_on_the_fixed_file(start, tmp_path
     playground.save(file)
     assert model_of(start(load_variant(RAISES), file.read_text() + "\ntimeout n2")).verdict is not None
     assert model_of(start(load_variant(), file.read_text())).leader.id == 1
+
+
+def test_moves_that_one_version_skips_return_with_the_next(start):
+    playground = start(load_variant())
+    run(playground, "timeout n1", "flow", "heartbeat n1")
+    with closing(repeat_moves(load_variant(RAISES), playground)) as broken:
+        assert model_of(broken).verdict is not None
+        assert broken.script_lines() == playground.script_lines()[:-1]
+    with closing(repeat_moves(load_variant(), broken)) as fixed:
+        assert (fixed.script_lines(), model_of(fixed).leader.id) == (playground.script_lines(), 1)
+
+
+def test_repeated_moves_keep_their_branches_and_print_only_up_to_the_current_step(start, capsys):
+    playground = start(load_variant())
+    run(playground, "timeout n1", "timeout n2")
+    playground.undo()
+    playground.run_step("timeout n3")
+    playground.current.branch_name = "third"
+    playground.undo()
+    playground.run_step("timeout n2")
+    playground.undo()
+    with closing(repeat_moves(load_class("    def on_election_timeout(self): print('new')"), playground)) as repeated:
+        branches = [(step.line, step.branch_name) for step in repeated.current.children]
+    assert branches == [("timeout n3", "third"), ("timeout n2", "")]
+    assert capsys.readouterr().out == "n1: new\n"
 
 
 def test_exception_at_the_first_start_is_raised(start):

@@ -88,7 +88,7 @@ def _show_run(directory: Path, label: str, source: str, options: argparse.Namesp
     try:
         title = f"Glassraft: {options.file.name}, {options.check}"
         window = MainWindow(title, events.ids, controls, events, label, theme=theme_from_arguments(options))
-        warn_after_edit(window, options.file, source)
+        warn_after_edit(window, options.file, lambda: source, "Run the command again.")
         window.run()
     except DisplayMissing as error:
         raise DisplayMissing(
