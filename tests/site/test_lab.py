@@ -109,7 +109,7 @@ def test_worker_is_replaced_after_it_ran_out_of_memory(grader):
 @pytest.mark.lengthy
 def test_replay_opens_at_the_failing_step_and_keeps_the_address(grader, page):
     grader.send("record", source=COMMITS_OLD_TERMS, check="safety/figure-8")
-    page.send("lab_replay", files=grader.last("recording")["files"], check="safety/figure-8")
+    page.send("lab_replay", files=grader.last("recording")["files"], check="safety/figure-8", source=COMMITS_OLD_TERMS)
     window = page.router.window
     page.run_frames(lambda: window.model.verdict)
     assert (window.model.verdict.check, window.playback.is_showing_present) == ("safety/figure-8", True)
@@ -139,7 +139,7 @@ def test_error_during_play_marks_its_line(page):
 def test_link_is_refused_while_the_students_playground_is_open(page):
     page.send("lab_playground", source=REFERENCE, nodes=3)
     assert "save them as a script" in page.last("route")["link_problem"]
-    page.send("lab_playground", source="", nodes=3)
+    page.send("address", fragment="playground")
     assert page.last("route")["link_problem"] == ""
 
 
@@ -163,8 +163,99 @@ def test_playground_that_cannot_start_reports_the_line(page, body):
     page.send("lab_playground", source=HEADER + body, nodes=3)
     text = page.last("lab_output")["text"]
     assert (text.count("my_raft.py, line 3: "), text.splitlines()[-1]) == (1, "The playground cannot start.")
-    assert (page.last("lab_line")["line"], page.router.window, sys.stdout) == (3, None, stdout)
-    assert page.received("lab_closed")
+    assert (page.last("lab_refused")["line"], page.router.window, sys.stdout) == (3, None, stdout)
+
+
+def make_moves(page, source, *lines):
+    page.send("lab_playground", source=source, nodes=3)
+    for line in lines:
+        page.router.window.run_commands(line)
+    page.send("tick")
+
+
+def list_moves(page):
+    return page.router.window.playground.script_lines()[2:]
+
+
+def shown_text(page):
+    window, count = page.router.window, page.router.window.frame_count
+    page.run_frames(lambda: window.frame_count > count + 1)
+    page.send("inspect", id=1)
+    return " ".join(text for panel in page.last("inspection")["panels"].values() for text in panel["texts"])
+
+
+def test_restart_repeats_the_moves_on_the_new_code(page):
+    make_moves(page, PRINTS_AND_RAISES, "crash n3", "timeout n1")
+    page.send("lab_playground", source=REFERENCE, nodes=3, keeps_moves=True)
+    model = page.router.window.model
+    assert (list_moves(page), model.node(1).role, model.verdict) == (["crash n3", "timeout n1"], "candidate", None)
+    page.send("lab_playground", source=REFERENCE, nodes=3)
+    assert list_moves(page) == []
+
+
+@pytest.mark.parametrize("fragments", [["lab"], ["glossary", "lab"]])
+def test_playground_is_still_there_on_returning_to_the_lab(page, fragments):
+    make_moves(page, PRINTS_AND_RAISES, "crash n3")
+    for fragment in fragments:
+        page.send("address", fragment=fragment)
+    page.router.window.run_commands("timeout n1")
+    page.run_frames(lambda: page.last("lab_line")["line"] == 5)
+    assert list_moves(page) == ["crash n3", "timeout n1"]
+    assert page.last("lab_output")["text"].startswith("n1: <b>timeout")
+    assert "save them as a script" in page.last("route")["link_problem"]
+
+
+@pytest.mark.parametrize(
+    "request_fields",
+    [
+        {"script": "cluster 3\nexplode"},
+        {"script": "timeout n1"},
+        {"script": "cluster 3 pre_vote=on"},
+        {"source": "class Raft(:", "keeps_moves": True},
+        {"source": HEADER + "    def on_start(self): 1 / 0"},
+    ],
+    ids=["unknown command", "no cluster", "extension", "syntax error", "exception"],
+)
+def test_playground_stays_open_if_its_replacement_does_not_start(page, request_fields):
+    make_moves(page, PRINTS_AND_RAISES, "crash n3")
+    page.send("lab_playground", **{"source": REFERENCE, "nodes": 3, **request_fields})
+    assert page.received("message") or page.received("lab_refused")
+    assert not page.received("lab_closed")
+    page.router.window.run_commands("timeout n1")
+    page.send("tick")
+    assert list_moves(page) == ["crash n3", "timeout n1"]
+    assert page.last("lab_output")["text"].startswith("n1: <b>timeout")
+
+
+@pytest.fixture
+def replay(grader):
+    grader.send("record", source=SKELETON, check="elections/start-election")
+    return {"files": grader.last("recording")["files"], "check": "elections/start-election", "source": SKELETON}
+
+
+def test_replay_returns_with_the_lab_until_it_is_closed_and_leaves_the_moves(page, replay):
+    make_moves(page, REFERENCE, "timeout n1")
+    page.send("lab_replay", **replay)
+    page.send("address", fragment="lab")
+    assert "Broken rule" in shown_text(page)
+    page.send("lab_close_replay")
+    assert page.router.window is None
+    page.send("lab_playground", source=REFERENCE, nodes=3, keeps_moves=True)
+    page.send("lab_close_replay")
+    assert list_moves(page) == ["timeout n1"]
+
+
+def test_pictures_suggest_no_commands_of_the_desktop(page, replay):
+    page.send("lab_replay", **replay)
+    shown_text(page)
+    page.router.window.view.tab = "jobs"
+    page.send("key", key="t")
+    in_replay = shown_text(page)
+    make_moves(page, REFERENCE)
+    page.send("key", key="w")
+    text = in_replay + shown_text(page)
+    assert [hint for hint in ("press Playground", "no jobs yet", "saved playground.txt") if hint not in text] == []
+    assert not re.search("python |glassraft ", text)
 
 
 def test_leaving_the_lab_closes_its_picture_and_opens_no_other(page):

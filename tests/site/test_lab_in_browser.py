@@ -9,7 +9,7 @@ from glassraft.lab.loading import SKELETON_PATH, load_source
 from glassraft.site import build
 from glassraft.site.__main__ import main
 from tests.lab.variants import HEADER, REFERENCE
-from tests.site.browsing import expect, locate, state, texts, wait_for
+from tests.site.browsing import expect, go_to, locate, state, texts, wait_for
 from tests.support.browser import open_page
 from tests.support.site import serve_site
 
@@ -104,9 +104,9 @@ def test_planted_mistake_is_typed_graded_and_replayed(page):
     expect(page.locator("#lab-picture-outdated")).to_be_hidden()
 
 
-def drop_on_pane(page, name, text):
+def drop_on_pane(page, name, text, target="#lab-handout"):
     create = "([name, text]) => { const t = new DataTransfer(); t.items.add(new File([text], name)); return t; }"
-    page.dispatch_event("#lab-handout", "drop", {"dataTransfer": page.evaluate_handle(create, [name, text])})
+    page.dispatch_event(target, "drop", {"dataTransfer": page.evaluate_handle(create, [name, text])})
 
 
 @pytest.mark.lengthy
@@ -122,6 +122,121 @@ def test_dropped_file_is_opened_and_a_dropped_script_runs_on_it_until_it_is_edit
     press(page, "Restart the playground")
     expect(page.locator("#lab-picture-outdated")).to_be_hidden()
     wait_for_text_in_picture(page, "invariants hold")
+
+
+def open_script(page, source, *moves):
+    """Drop a script on the editor, and wait until the playground has run it."""
+    write(page, source)
+    drop_on_pane(page, "playground.txt", "\n".join(["cluster 3", "hold * -> *", *moves]), ".cm-content")
+    expect(page.get_by_role("button", name="New playground")).to_be_visible()
+    expect(page.locator("#lab-picture-outdated")).to_be_hidden()
+
+
+def has_leader(page):
+    return any(line.startswith("n1") and "leader" in line for line in state(page)["nodes"])
+
+
+@pytest.mark.lengthy
+def test_moves_survive_a_restart_a_visit_elsewhere_a_replay_and_a_refused_replacement(page):
+    open_script(page, REFERENCE.replace("self.votes.add(peer)", "pass"), "timeout n1", "flow")
+    assert page.locator("#lab-confirmation").count() == 0
+    assert not has_leader(page)
+    write(page, REFERENCE)
+    press(page, "Restart the playground")
+    wait_for(lambda: has_leader(page))
+
+    page.locator("#site-header").get_by_role("link", name="Lab").click()
+    assert has_leader(page)
+    go_to(page, "glossary")
+    page.go_back()
+    wait_for(lambda: has_leader(page))
+    drop_on_pane(page, "playground.txt", "cluster 3\nexplode")
+    expect(page.locator("#message")).to_contain_text("unknown command")
+    press(page, "Close")
+    write(page, "\nclass Raft(:")
+    press(page, "Restart the playground")
+    expect(page.locator(".lab-failing-line")).to_have_text("class Raft(:")
+    expect(page.locator("#lab-picture-outdated")).to_be_visible()
+    assert has_leader(page)
+
+    write(page, SKELETON)
+    start_grading(page)
+    press(page, "Replay")
+    wait_for_text_in_picture(page, "Broken rule")
+    write(page, REFERENCE)
+    press(page, "Playground")
+    wait_for(lambda: has_leader(page))
+    press(page, "New playground")
+    wait_for(lambda: not has_leader(page))
+
+
+def test_dropped_text_file_with_a_class_is_offered_as_code(page):
+    drop_on_pane(page, "my_raft.txt", HEADER)
+    press(page, "Replace")
+    assert download(page) == HEADER
+
+
+@pytest.mark.lengthy
+def test_print_in_the_playground_leaves_the_trace_and_the_earlier_output_where_they_are(page):
+    open_script(page, HEADER + "    def on_election_timeout(self): print('line\\n' * 30)", "timeout n1")
+    start_grading(page)
+    expect(page.get_by_label("Trace")).to_be_visible()
+    output, report = page.get_by_label("Output in the playground"), page.locator("#lab-report")
+    page.mouse.click(**locate(page, "timer", 2))
+    expect(output).to_contain_text("n2")
+    output.evaluate("element => element.scrollTop = 20")
+    position = report.evaluate("element => (element.scrollTop = 1000, element.scrollTop)")
+    page.mouse.click(**locate(page, "timer", 3))
+    expect(output).to_contain_text("n3")
+    assert report.evaluate("element => element.scrollTop") == position > 0
+    assert output.evaluate("element => element.scrollTop") == 20
+
+
+@pytest.mark.lengthy
+def test_rerun_replaces_the_replay_while_the_check_fails_and_closes_it_once_it_passes(page):
+    write(page, SKELETON)
+    start_grading(page)
+    press(page, "Replay")
+    wait_for_text_in_picture(page, "Broken rule")
+    rerun = page.locator("#lab-picture-outdated button")
+    write(page, "class Raft(:")
+    rerun.click()
+    expect(page.locator("#lab-summary")).to_have_text("The file cannot be loaded.")
+    assert "Broken rule" in texts(page)
+    write(page, HEADER + "    def on_election_timeout(self): 1 / 0")
+    rerun.click()
+    wait_for_text_in_picture(page, "ZeroDivisionError")
+    expect(rerun).to_be_hidden()
+    write(page, REFERENCE)
+    rerun.click()
+    expect(page.locator("#lab-summary")).to_have_text("elections/start-election passed.")
+    expect(page.locator("#lab-handout")).to_be_visible()
+    assert texts(page) == ""
+
+
+@pytest.mark.lengthy
+def test_errors_name_the_limits_of_the_browser_only_where_they_are_the_cause(page):
+    expect(page.locator("#lab-footer")).to_contain_text("Python 3.14")
+    endings = {
+        "lazy import math": "needs Python 3.15, but your code runs on Python 3.14 here.",
+        "[*each for each in []]": "needs Python 3.15, but your code runs on Python 3.14 here.",
+        "{**each for each in []}": "needs Python 3.15, but your code runs on Python 3.14 here.",
+        "a b": "invalid syntax",
+        "breakpoint()": "A browser has no debugger, so use print().",
+    }
+    for source, ending in endings.items():
+        write(page, source)
+        start_grading(page)
+        expect(page.locator("#lab-explanation")).to_have_text(re.compile(re.escape(ending) + "$"))
+
+
+@pytest.mark.parametrize("unit", ["\t", "    "], ids=["tabs", "spaces"])
+def test_enter_indents_as_the_file_does(page, unit):
+    source = f'"""Notes:\n    one\n\ttwo\n"""\nclass Raft:\n{unit}def on_start(self):'
+    write(page, source)
+    page.keyboard.press("Enter")
+    page.keyboard.type("pass")
+    assert download(page) == f"{source}\n{unit * 2}pass"
 
 
 @pytest.mark.lengthy

@@ -31,6 +31,11 @@ const failingLineDecoration = cm.EditorView.decorations.compute([failingLine, "d
   return cm.Decoration.set(position === null ? [] : [failingLineStyle.range(state.doc.lineAt(position).from)]);
 });
 
+/** A file keeps the indentation of its first method, because Python rejects a mixture of tabs and spaces. */
+const indentUnit = cm.indentUnit.compute(["doc"], ({ doc }) =>
+  /^([ \t])[ \t]*def /m.exec(doc.toString())?.[1] === "\t" ? "\t" : "    ",
+);
+
 export class Editor {
   #view;
   #snapshots = new Map();
@@ -41,7 +46,7 @@ export class Editor {
     const extensions = [
       cm.python(),
       cm.syntaxHighlighting(colours),
-      cm.indentUnit.of("    "),
+      indentUnit,
       cm.indentOnInput(),
       cm.bracketMatching(),
       cm.history(),
@@ -81,16 +86,16 @@ export class Editor {
     });
   }
 
-  /** Return the text, and remember it under a name, so that its lines can still be found after further edits. */
-  takeSnapshot(name) {
+  /** Return the text, and remember it, so that its lines can still be found after further edits. */
+  takeSnapshot() {
     const { state } = this.#view;
-    this.#snapshots.set(name, { doc: state.doc, changes: state.changes().desc });
+    this.#snapshots.set(this.text, { doc: state.doc, changes: state.changes().desc });
     return this.text;
   }
 
-  /** Mark a line of a snapshot and scroll to it. If there is no such line any more, remove the mark. */
-  markLine(name, number, { focus = false } = {}) {
-    const position = this.#findLine(this.#snapshots.get(name), number);
+  /** Mark a line of a snapshot's text and scroll to it. If there is no such line any more, remove the mark. */
+  markLine(text, number, { focus = false } = {}) {
+    const position = this.#findLine(this.#snapshots.get(text), number);
     this.#view.dispatch({ effects: setFailingLine.of(position) });
     if (position === null) return;
     this.#view.dispatch({

@@ -2,11 +2,18 @@
 
 import { element, saveFile } from "./elements.js";
 import { button, notice } from "./lab_controls.js";
-import { chooseRunFiles } from "./run_files.js";
+import { chooseRunFiles, openRun } from "./run_files.js";
 
 const MAX_FILE_BYTES = 500_000;
 
 export const download = (text) => saveFile("my_raft.py", new Blob([text], { type: "text/x-python" }));
+
+/** Return whether a file is meant for the editor. A saved script and a student's code can both end in ".txt". */
+async function isPython(file) {
+  if (/\.py$/i.test(file.name)) return true;
+  const text = await file.slice(0, MAX_FILE_BYTES).text().catch(() => "");
+  return /^class \w+[(:]/m.test(text);
+}
 
 /** Return the menu and its notice. `materials` is a promise of the skeleton and of the solutions, if any. */
 export function createFileMenu(editor, materials) {
@@ -55,7 +62,9 @@ export function createFileMenu(editor, materials) {
     dialog.showModal();
   }
 
-  async function open(file) {
+  async function open(files) {
+    const [file] = files;
+    if (!(await isPython(file))) return openRun(files);
     const refuse = (reason) => problem.show(`${file.name} was not opened: ${reason}`, button("Close", problem.hide));
     if (file.size > MAX_FILE_BYTES) return refuse(`it is larger than ${MAX_FILE_BYTES / 1000} kB. Choose another.`);
     let text;
@@ -69,16 +78,15 @@ export function createFileMenu(editor, materials) {
   }
 
   input.addEventListener("change", () => {
-    if (input.files.length) open(input.files[0]);
+    if (input.files.length) open([...input.files]);
     input.value = ""; // Otherwise choosing the same file again would not be a change.
   });
   const openDroppedFile = (event) => {
-    const [file] = event.dataTransfer.files;
-    if (!file || document.body.dataset.view !== "lab") return;
-    if (!event.target.closest?.("#lab") && !/\.py$/i.test(file.name)) return;
+    const { files } = event.dataTransfer;
+    if (!files.length || document.body.dataset.view !== "lab") return;
     event.preventDefault();
     event.stopPropagation(); // The editor would insert its text, and run_files.js would look for a run.
-    open(file);
+    open([...files]);
   };
   addEventListener("drop", openDroppedFile, { capture: true });
   menu.addEventListener("keydown", ({ key }) => {

@@ -19,24 +19,28 @@ const pane = new Pane();
 const results = new Results({
   replay,
   rerun: (check) => grade({ check }),
-  goToLine: (line) => editor.markLine("graded", line, { focus: true }),
+  goToLine: (line) => editor.markLine(gradedSource, line, { focus: true }),
 });
 const stages = select("Stages to grade", [["", "All stages"]]);
 const nodes = select("Nodes in the playground", [3, 4, 5, 6, 7].map((count) => [count, `${count} nodes`]));
 const gradeSelection = () => grade({ stage: stages.value });
 const gradeButton = button("Grade", gradeSelection, { id: "lab-grade", class: "button primary" });
 const stopButton = button("Stop", grader.stop, { id: "lab-stop", "aria-disabled": true });
+const playgroundButton = button("Playground", () => openPlayground({ keeps_moves: canContinuePlayground() }));
 let editor;
 let startWatching;
 let gradedSource;
 let verdict;
-let picture; // The source behind the latest replay or playground, and the button that tries the current one instead.
+let picture; // The source behind the latest replay or playground, and the check of a replay.
+let playgroundNodes; // The choice of nodes when the latest playground started.
 
 /** Show the lab. After a restart of Python, `rescued` has the editor's text and the text that this tab last saved. */
 export async function start(rescued) {
   const materials = new Promise((resolve) => on("lab_materials", resolve));
   send({ kind: "lab_materials" });
-  materials.then(({ stage_names, handout }) => {
+  const version = element("span", {});
+  materials.then(({ stage_names, handout, python }) => {
+    version.textContent = `Python ${python}`;
     stages.append(...stage_names.map((name, index) => new Option(`${index + 1}. ${name}`, name)));
     pane.bar.append(showHandout(pane.handout, handout, (stage) => grade({ stage: (stages.value = stage) })));
   });
@@ -60,13 +64,13 @@ export async function start(rescued) {
       "div",
       { id: "lab-toolbar", class: "lab-row" },
       group(stages, gradeButton, stopButton),
-      group(nodes, button("Playground", openPlayground)),
+      group(nodes, playgroundButton),
       file.menu,
     ),
     savedFile.notice.root,
     file.notice,
     frame,
-    element("p", { id: "lab-footer" }, keys, savedFile.status),
+    element("p", { id: "lab-footer" }, version, keys, savedFile.status),
     results.root,
   );
 }
@@ -78,14 +82,16 @@ function onEdit() {
 }
 
 function compareWithPicture() {
-  pane.setOutdated(pane.hasPicture && editor.text !== picture.source && picture.remedy);
+  if (!pane.hasPicture || editor.text === picture.source) pane.setOutdated(null);
+  else if (picture.check) pane.setOutdated(button("Rerun this check", () => grade({ check: picture.check })));
+  else pane.setOutdated(button("Restart the playground", () => openPlayground({ keeps_moves: true })));
 }
 
 function grade(selection) {
   if (grader.isRunning()) return;
   const hadFocus = results.root.contains(document.activeElement);
-  gradedSource = editor.takeSnapshot("graded");
-  editor.markLine("graded", null);
+  gradedSource = editor.takeSnapshot();
+  editor.markLine(gradedSource, null);
   results.clear();
   if (hadFocus) gradeButton.focus({ preventScroll: true });
   runGrader("Grading…", { kind: "grade", source: gradedSource, ...selection });
@@ -96,28 +102,48 @@ function replay(check) {
   if (!grader.isRunning()) runGrader("Recording the run…", { kind: "record", source: gradedSource, check });
 }
 
-/** Open the playground, and run the steps of `script` in it if there is one. */
-function openPlayground(script) {
-  picture = { source: editor.takeSnapshot("playground"), remedy: button("Restart the playground", openPlayground) };
-  results.clearOutput();
+/** Return whether the toolbar's button leads back to the moves of a playground that a replay has replaced. */
+function canContinuePlayground() {
+  return nodes.value === playgroundNodes && !isPlaygroundShown();
+}
+
+function isPlaygroundShown() {
+  return pane.hasPicture && !picture.check;
+}
+
+/** Run the editor's text in the playground. `start` may have a `script`, or `keeps_moves` to repeat the last moves. */
+function openPlayground(start) {
   startWatching();
-  send({ kind: "lab_playground", source: picture.source, nodes: Number(nodes.value), script });
+  send({ kind: "lab_playground", source: editor.takeSnapshot(), nodes: Number(nodes.value), ...start });
+}
+
+/** Close the replay if its check has now passed, and record it again if a rerun has failed on other code. */
+function updateReplay(request, startedChecks) {
+  if (!startedChecks.has(picture?.check)) return;
+  const { failure } = verdict;
+  const isOutdated = pane.hasPicture && request.source !== picture.source;
+  if (failure?.check !== picture.check) send({ kind: "lab_close_replay" });
+  else if (request.check && failure.can_replay && isOutdated) replay(request.check);
 }
 
 function runGrader(summary, request) {
+  const startedChecks = new Set();
   const handlers = {
     plan: (message) => results.showPlan(message),
-    progress: (message) => results.showProgress(message),
+    progress(message) {
+      startedChecks.add(message.check);
+      results.showProgress(message);
+    },
     stage: (message) => results.showStage(message),
     verdict(message) {
       verdict = message;
       results.showVerdict(verdict);
-      editor.markLine("graded", verdict.failure?.line);
+      editor.markLine(gradedSource, verdict.failure?.line);
+      updateReplay(request, startedChecks);
     },
     recording({ files }) {
       results.setSummary(verdict.summary, "failed");
-      picture = { source: request.source, remedy: button("Rerun this check", () => grade({ check: request.check })) };
-      send({ kind: "lab_replay", files, check: request.check });
+      send({ kind: "lab_replay", files, check: request.check, source: request.source });
     },
     stopped: () => results.setSummary("Stopped.", "stopped"),
     failure: (message) => results.setSummary(`The grader could not run. ${message.summary}`, "stopped"),
@@ -133,13 +159,28 @@ function runGrader(summary, request) {
 function updateButtons() {
   gradeButton.ariaDisabled = grader.isRunning();
   stopButton.ariaDisabled = !grader.isRunning();
+  playgroundButton.textContent = isPlaygroundShown() ? "New playground" : "Playground";
 }
 
-on("lab_script", ({ script }) => openPlayground(script));
-on("lab_opened", ({ title }) => {
+on("lab_script", ({ script }) => openPlayground({ script }));
+on("lab_started", () => {
+  playgroundNodes = nodes.value;
+  results.clearOutput();
+  results.scrollToOutput();
+});
+on("lab_refused", ({ source, line }) => {
+  editor.markLine(source, line);
+  results.scrollToOutput();
+});
+on("lab_opened", ({ title, source, check }) => {
+  picture = { source, check };
   pane.openPicture(title);
   compareWithPicture();
+  updateButtons();
 });
-on("lab_closed", () => pane.closePicture());
+on("lab_closed", () => {
+  pane.closePicture();
+  updateButtons();
+});
 on("lab_output", ({ text }) => results.addOutput(text));
-on("lab_line", ({ line }) => editor.markLine("playground", line));
+on("lab_line", ({ line }) => editor.markLine(picture.source, line));

@@ -76,9 +76,16 @@ export class Results {
     this.#body.scrollTop = 0;
   }
 
+  /** Append what the playground has printed. The output follows its end, unless the user has scrolled back. */
   addOutput(text) {
-    this.#printed.textContent = (this.#printed.textContent + text).slice(-MAX_OUTPUT_CHARACTERS);
+    const printed = this.#printed;
+    const isAtEnd = printed.scrollTop + printed.clientHeight >= printed.scrollHeight - 1;
+    printed.textContent = (printed.textContent + text).slice(-MAX_OUTPUT_CHARACTERS);
     this.#output.hidden = false;
+    if (isAtEnd) printed.scrollTop = printed.scrollHeight;
+  }
+
+  scrollToOutput() {
     this.#printed.scrollTop = this.#printed.scrollHeight;
     this.#body.scrollTop = 0;
   }

@@ -15,7 +15,7 @@ function readBase64(file) {
   });
 }
 
-async function openRun(files) {
+export async function openRun(files) {
   if (!files.length) return;
   const names = files.map((file) => file.name);
   if (files.reduce((sum, file) => sum + file.size, 0) > MAX_BYTES) return send({ kind: "run_files", names, problem: "size" });
@@ -33,7 +33,7 @@ const button = element("button.button", { id: "open-run", onclick: chooseRunFile
 button.title = "Show a packed run, the event files of a run, or a saved script. They stay on this computer.";
 document.getElementById("tools").append(button, input);
 
-// The lab takes the files for its editor before they get here.
+// The lab takes dropped files before they get here, and passes on those that are not Python.
 const hasFiles = (event) => event.dataTransfer.types.includes("Files");
 
 addEventListener("dragover", (event) => hasFiles(event) && event.preventDefault());

@@ -67,7 +67,8 @@ def _draw_job_counts(context: RenderContext) -> Iterator[Shape]:
 def _draw_job_rows(context: RenderContext, shown: Sequence[JobCard]) -> Iterator[Shape]:
     theme, top = context.theme, CONTENT_TOP_Y + 64
     if context.model.metrics.job_counts_by_state() == Counter():
-        text = context.word_hint(f"no jobs yet: click Submit jobs, or run {format_command('submit')}")
+        command = f", or run {format_command('submit')}" if context.features.is_live else ""
+        text = context.word_hint(f"no jobs yet: click Submit jobs{command}")
         yield Text("jobs empty", 16, top + 18, text, theme.muted, "body", max_width=context.width - 32)
     task_x = 30 + max((context.measure(job.title, "mono") for job in shown), default=0.0)
     extra_width = max((context.measure(job.owner_and_payments, "label") for job in shown), default=0.0)
