@@ -25,7 +25,7 @@ SCRIPTS = {
     ),
     "tests.gui.readme_animation": (
         ["job-survives.gif"],
-        {"record": lambda *_: None, "render_frames": lambda _: [], "save_gif": lambda _, file: file.touch()},
+        {"record": lambda *_: None, "render_frames": lambda *_: [], "save_gif": lambda _, file: file.touch()},
     ),
 }
 """For each script, the files that it writes, and replacements for its slow functions."""

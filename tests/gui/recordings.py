@@ -91,7 +91,7 @@ def record(run: Callable[[Cluster, JobQueue], None], destination: Path) -> None:
     ports = PortAllocator()
     with tempfile.TemporaryDirectory() as directory:
         shipped = json.loads((ROOT / "config.json").read_text(encoding="utf-8"))
-        settings = {name: shipped[name] for name in ("timings", "raft", "allow_faults")}
+        settings = {name: shipped[name] for name in ("timings", "raft", "allow_faults", "worker")}
         cluster = Cluster(write_config(Path(directory), ports.take(5), **settings))
         try:
             cluster.start()

@@ -10,7 +10,7 @@ from glassraft.gui.drawing import layout
 from glassraft.gui.drawing.layout import Box
 from glassraft.gui.drawing.shapes import DisplayList, TextWidthFunction
 from glassraft.gui.drawing.theme import LIGHT_THEME
-from glassraft.gui.event_sources.base import NodeConnectionStatus, RecordedEventSource
+from glassraft.gui.event_sources.base import NodeConnectionStatus, RecordedEventSource, WorkerStatus
 from glassraft.gui.model.cluster_model import ClusterModel
 from glassraft.gui.model.event_history import EventHistory
 from glassraft.gui.playback.playback import Playback
@@ -50,7 +50,7 @@ class SimulatedViewing:
     """Feeds events to a model as their time comes, and updates the playback as a window's frame loop does."""
 
     def __init__(
-        self, events: Sequence[Event], opened_at: float, statuses: Iterable[NodeConnectionStatus] = ()
+        self, events: Sequence[Event], opened_at: float, statuses: Iterable[NodeConnectionStatus | WorkerStatus] = ()
     ) -> None:
         history = EventHistory()
         self.present = ClusterModel(sorted({event["node"] for event in events}), history)
@@ -101,11 +101,14 @@ def watch_leader_kill(lead_s: float, recording: Path = LEADER_KILL_RECORDING) ->
     return viewing
 
 
-def watch_submission(lead_s: float, recording: Path = JOB_RECORDING) -> SimulatedViewing:
+def watch_submission(
+    lead_s: float, recording: Path = JOB_RECORDING, workers: Iterable[WorkerStatus] = ()
+) -> SimulatedViewing:
     """Return a view of the recorded cluster `lead_s` seconds before its first job is submitted."""
     events = read_recording(recording)
     submitted_at = next(each["ts"] for each in events if each["event"] == "append" and "Submit" in each["entries"][0])
-    viewing = SimulatedViewing(events, submitted_at - lead_s - 1, _find_kills(events))
+    statuses = sorted([*_find_kills(events), *workers], key=lambda status: status.since)
+    viewing = SimulatedViewing(events, submitted_at - lead_s - 1, statuses)
     viewing.wait(1)
     return viewing
 
