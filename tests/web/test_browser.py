@@ -152,6 +152,15 @@ def test_bulk_buttons_act_on_what_the_form_shows(
 
 
 @pytest.mark.lengthy
+def test_page_from_the_back_forward_cache_shows_its_own_filters(page: "Page") -> None:
+    """Playwright disables that cache, so the test sends its event."""
+    page.goto("/jobs?task=shop.charge")
+    page.get_by_label("Task").fill("mail.send")
+    page.evaluate("dispatchEvent(new PageTransitionEvent('pageshow', {persisted: true}))")
+    expect(page.get_by_label("Task")).to_have_value("shop.charge")
+
+
+@pytest.mark.lengthy
 def test_arguments_and_error_that_are_copied_from_a_row_find_it(page: "Page", queue: JobQueue) -> None:
     jobs = [queue.submit("bill", "a.pdf", kwargs={"customer": n, "name": "Zoë  Kunde"}) for n in (4711, 47110)]
     for claimed in queue.take("worker", ["default"], 2):
