@@ -365,6 +365,7 @@ def test_renamed_class_competes_with_a_draft(tmp_path, source):
     [
         pytest.param("final.py", WITHOUT_RAFT, id="no Raft"),
         pytest.param("final.txt", WITHOUT_RAFT, id="another suffix"),
+        pytest.param("final.py", RENAMED.encode("utf-16"), id="UTF-16"),
         pytest.param("final.py", WITHOUT_RAFT + "def broken(\n", id="syntax error"),
         pytest.param("final.py", WITHOUT_RAFT + "globals()['Raft'] = Mine\n", id="hidden binding"),
         pytest.param("final.py", f"import my_raft\n{RENAMED}OLD = my_raft.Raft\n", id="uses the draft"),

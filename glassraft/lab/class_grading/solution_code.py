@@ -47,7 +47,7 @@ def defines_raft(source: bytes) -> bool:
 
 def implements_handlers(source: bytes) -> bool:
     """Return whether at least half of the handlers have code, unlike those of the interface or a test's fake peer."""
-    names = set(_HANDLER.findall(source))
+    names = set(_HANDLER.findall(source.replace(b"\0", b"")))  # The file may have been saved as UTF-16.
     if len(names) >= _MIN_WRITTEN_HANDLERS and (tree := parse(source)):
         names = {handler.name for handler in _list_handlers(tree) if _uses_attributes(handler)}
     return len(names) >= _MIN_WRITTEN_HANDLERS
