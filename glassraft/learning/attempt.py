@@ -22,8 +22,6 @@ class Attempt:
     saved_step: int
     """The index of the step at which the learner left the attempt in progress."""
     _kept_step: int = 0
-    _asks_again: bool = False
-    """Whether saved answers apply only to earlier steps, so that a lecturer can ask a rehearsed question in class."""
 
     def resume(self) -> None:
         """Continue the attempt in progress where the learner left it."""
@@ -34,7 +32,7 @@ class Attempt:
     def open_step(self, step: int, number: int | None) -> None:
         """Go to the step with an index in the attempt `number`. A link or a search result has no number."""
         current = self.progress.current_attempt(self.name)
-        self._asks_again = number is None and not self.guide.is_quiz
+        self.guide.asks_again = number is None and not self.guide.is_quiz
         if number is None:
             number = current - 1 if self._does_link_review(step) else current
         self.guide.attempt_number = min(number, current)
@@ -76,7 +74,7 @@ class Attempt:
         return step > 0 and not has_begun and bool(self.progress.saved_answers(self.name, of_finished_attempt=True))
 
     def _restore_answers(self, step: int) -> None:
-        self.guide.restore_answers(self._saved_answers, step if self._asks_again else self.guide.step_count)
+        self.guide.restore_answers(self._saved_answers, step if self.guide.asks_again else self.guide.step_count)
 
     def _save_result(self) -> None:
         """Mark the lesson as done, and keep the quiz's best score. Questions that a link has skipped earn no points."""

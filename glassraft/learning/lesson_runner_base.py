@@ -41,6 +41,8 @@ class LessonRunner:
     """Whether the progress is counted in questions instead of steps."""
     attempt_number = 1
     """The attempt to which the answers belong. See attempt.py."""
+    asks_again = False
+    """Whether saved answers apply only to earlier steps, so that a lecturer can ask a rehearsed question in class."""
     is_step_running = False
     is_waiting_for_picture = False
     """Whether a window hides the result of a step on real processes, because it has not shown the whole step yet."""

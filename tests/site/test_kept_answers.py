@@ -87,6 +87,9 @@ def test_link_to_a_rehearsed_question_of_a_lesson_asks_it_again_and_the_new_answ
         proceed(visitor, 5)
         first, second, *_ = visitor.window.guide.answers
         visitor.open("lesson=1&step=2")
+        entry = visitor.history_entry
+        visitor.open("lessons")
+        visitor.open(*entry)
         assert not any(answer["is_chosen"] for answer in shown(visitor)["answers"])
         proceed(visitor, 2, choice=1)
         visitor.open("lesson=1")

@@ -166,6 +166,11 @@ def test_moves_survive_a_restart_a_visit_elsewhere_a_replay_and_a_refused_replac
     write(page, REFERENCE)
     press(page, "Playground")
     wait_for(lambda: has_leader(page))
+    page.get_by_role("button", name="New playground").evaluate(
+        "button => button.dispatchEvent(new MouseEvent('click', {detail: 2}))"  # The rest of a double click.
+    )
+    page.wait_for_timeout(500)
+    assert has_leader(page)
     press(page, "New playground")
     wait_for(lambda: not has_leader(page))
 

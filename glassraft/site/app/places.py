@@ -239,6 +239,7 @@ def _describe_lesson(guide: PlaygroundLessonRunner, place: Address) -> Address:
     undo, moves = describe_moves(guide.playground, guide.lesson_position_in_history)
     choice = None if guide.is_finished else guide.selected_choice
     step = guide.step_index + 1
+    is_still_a_link = guide.asks_again and not guide.has_step_run and not guide.is_finished
     return replace(
         address_of_lesson_step(int(place.value), step) if place.place == "lesson" else place,
         step=step,
@@ -247,7 +248,7 @@ def _describe_lesson(guide: PlaygroundLessonRunner, place: Address) -> Address:
         undo=undo,
         moves=moves,
         language=_language_in_link(guide.translate.language),
-        entry_state=EntryState(guide.attempt_number),
+        entry_state=EntryState(None if is_still_a_link else guide.attempt_number),
     )
 
 

@@ -3,7 +3,9 @@
 import { element } from "./elements.js";
 
 export function button(label, onClick, attributes = {}) {
-  return element("button.button", { type: "button", onclick: () => void onClick(), ...attributes }, label);
+  // The first click of a double click can change what the button does, such as Playground to New playground.
+  const onclick = (event) => void (event.detail > 1 || onClick());
+  return element("button.button", { type: "button", onclick, ...attributes }, label);
 }
 
 /** Create a drop-down list from pairs of a value and a label. */
