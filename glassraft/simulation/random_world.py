@@ -77,7 +77,7 @@ class RandomWorld(World):
             self.admins.append(MapCallers(self, self.random_stream("maps")))
         if settings.workflow_retries:
             self.admins.append(WorkflowRetrier(self, self.random_stream("retrier")))
-        if settings.declarations:
+        if settings.declarations and settings.mixed_workload:  # Other workers serve only the default queue.
             self.admins.append(Declarer(self, self.random_stream("declarer")))
         self._worker_counter = count(1)
         self.workers = [self._make_worker(slot) for slot in range(settings.workers)]

@@ -66,4 +66,4 @@ def test_messages_that_no_released_lesson_prints_are_translated(released: str, c
 )
 def test_script_of_0_11_plays_although_a_crashed_worker_awaits_a_claim(ending: str) -> None:
     start = "cluster 3 leader=n1; propose n1 a; propose n1 b; take w1 n1; hold n1 -> *; take w1 n1; crash w1"
-    assert run_scenario(f"{start}; {ending}".replace("; ", "\n")).nodes[1].server.commit_index >= 5
+    assert run_scenario(*f"{start}; {ending}".split("; ")).nodes[1].server.commit_index >= 5

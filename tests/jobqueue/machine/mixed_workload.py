@@ -64,7 +64,7 @@ def a_day_at_the_queue(queue: QueueDriver) -> list[Entry]:
         queue.fire(f"s{round_ % 2}", version=1)
         queue.fire(f"s{round_ % 2}", for_ms=None)
         queue.command("RunSchedule", schedule_options.check_schedule_name(f"s{round_ % 3}"))
-        queue.submit_many([{"task": f"d{round_ + n}", "key": f"k{n}"} for n in range(3)])
+        queue.submit_many([{"task": f"d{round_ + n}", "key": f"d{round_ + n}"} for n in range(3)])
         queue.declare(f"d{round_}", {"queue": "ab"[round_ % 2], "priority": 2})
         if round_ == 9:
             queue.command("DropSchedule", schedule_options.check_schedule_name("s0"))
