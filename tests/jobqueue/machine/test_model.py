@@ -246,7 +246,8 @@ class QueueAgainstModel(RuleBasedStateMachine):
         opened = self.queue.command("OpenBatch", commands.check_open_job_batch_command(name)).response
         if opened is not None:
             then = {"task": "t", "after": [opened["batch"]], "delay_ms": delay_ms}
-            self.queue.submit_many([*[{"task": "t", "queue": "map", "batch": name}] * count, then])
+            items = [*[{"task": "t", "queue": "map", "batch": name}] * count, then]
+            self.queue.command("Submit", commands.check_submit_jobs_command(items))  # Its name may be ambiguous.
             for job, token in self.queue.take(count, queues=["map"]):
                 self.queue.complete(job, token)
 
@@ -465,7 +466,10 @@ class QueueAgainstModel(RuleBasedStateMachine):
     def times_agree(self) -> None:
         machine, model = self.queue.machine, self.model
         assert (machine.now_ms, machine.job_lease_clock_ms) == (model.now_ms, model.lease_clock_now_ms)
-        assert machine.next_timer_due_ms() == self.queue.next_due_ms()
+        due_ms = machine.next_timer_due_ms()
+        # A no-op runs no timers, so a rate limit's token that has arrived stays due until the next command.
+        is_past_token = bool(model.limits.rates) and due_ms is not None and due_ms <= model.now_ms
+        assert due_ms == self.queue.next_due_ms() or is_past_token
 
     @invariant()
     def jobs_agree(self) -> None:
@@ -551,6 +555,9 @@ class QueueAgainstModel(RuleBasedStateMachine):
         assert found.keys() == model.batches.keys()
         for number, each in found.items():
             states = model.list_all_states_in_job_batch(number)
+            for job in model.jobs.values():
+                if job.batch == number and self.queue.get(ids.format_job_id(job.number)).get("prefetched"):
+                    states[states.index("running")] = "ready"  # The counts show a buffered job as ready.
             assert {state: n for state, n in each["counts"].items() if n} == {
                 state: states.count(state) for state in set(states)
             }

@@ -26,9 +26,11 @@ def reconstruct_history(job: Mapping[str, Any], rows: Iterable[dict[str, Any]]) 
     written = {row["n"]: row for row in rows}
     last = job["history_n"]
     first = max(1, last - MAX_JOB_HISTORY + 1)
-    if min(written, default=0) > 2:  # Event 2 is written before any later one, so the earlier events were deleted.
+    is_trimmed = job["state"] == DEAD and job["started"] & SPARED
+    # Event 2 is written before any later one, so its absence also shows that the earlier events were deleted.
+    if is_trimmed or min(written, default=0) > 2:
         first = max(first, min(written))
-    if job["state"] == DEAD and job["started"] & SPARED:  # A trimmed job stores its error only once.
+    if is_trimmed:  # A trimmed job stores its error only once.
         written[last]["error"] = job["error"]
     return [written.get(n) or _history_event_from_job_row(job, n) for n in range(first, last + 1)]
 
