@@ -73,7 +73,7 @@ def test_add_shows_the_zone_and_the_replaced_schedule(
     assert replaced == "replaced schedule nightly: task nap, 30 2 * * * (UTC)"
     reply = json.loads(add("nap", "1", "--cron", "@daily", "--zone", "Europe/Berlin", "--json"))
     assert reply["zone"] == "Europe/Berlin"
-    assert reply["replaced"]["job"] == {"task": "primes", "args": [1, 100]}
+    assert reply["replaced"]["job"] == {"task": "primes", "args": [1, 100], "complete": True}
 
 
 SCHEDULE: dict[str, Any] = {

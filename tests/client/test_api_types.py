@@ -11,7 +11,7 @@ from unittest import mock
 import pytest
 
 import glassraft
-from glassraft import JobQueue, api_types, testing
+from glassraft import JobQueue, Task, api_types, testing
 from glassraft.client.async_bulk_operations import AsyncBatch, AsyncBulk
 from glassraft.client.async_client import AsyncSchedules, AsyncWorkers
 from glassraft.client.job_claim_api import LeaseRenewals
@@ -23,6 +23,7 @@ from glassraft.jobqueue.machine.schema import CREATE_TABLES_SQL
 from glassraft.jobqueue.queries.reader import _INTERNAL_JOB_COLUMNS
 from glassraft.jobqueue.states import STATES
 from glassraft.service import queue_read_rpcs
+from glassraft.worker import module_reports
 from tests.support.live_cluster import eventually
 
 TYPES = {name: each for name, each in vars(api_types).items() if is_typeddict(each) and not name.startswith("_")}
@@ -198,7 +199,7 @@ def exercise_schedules(check, queue, clock):
         check(schedules.get, schedule["name"])
 
 
-def exercise_cluster(check, queue):
+def exercise_cluster(check, queue, monkeypatch):
     eventually(lambda: check(queue.get_cluster)["nodes"])
     about = {"host": "h", "pid": 1, "slots": 2, "running": 0, "executor": "threads", "life": "a1"}
     queue.take("described", about=about)
@@ -207,13 +208,28 @@ def exercise_cluster(check, queue):
     check(queue.workers.list)
     queue.workers.quiet("described")
     check(queue.workers.list)
+    monkeypatch.setattr(module_reports, "REPORT_INTERVAL_S", 0.0)
+    options = {"partition": "p", "priority": 5, "start_within": 60, "on_dependency": "run", "tags": ["t"]}
+    debounce = {"on_conflict": "debounce", "max_wait": 60}
+    tasks = [Task("mail", print, {"queue": "mail"}), Task("digest", print, options | debounce)]
+    reports = module_reports.ModuleReports(queue._worker_client, "w", ["mail"], {each.name: each for each in tasks})
+    reports.check_once(about)
+    eventually(lambda: reports.repeat(about) or check(queue.declarations.list), 60)
+    handler = {"task": "alert", "complete": True}
+    check(queue.get, queue.submit("report", on_dead=handler))
+    check(queue.schedules.set, "complete", "report", every=60, complete=True, on_dead=handler)
+    check(queue.schedules.get, "complete")
+    queue.submit("snoozing", queue="snoozing")
+    [job] = queue.take("w", ["snoozing"])
+    queue.release_many([(job["id"], job["token"], 0, "", False, False, False, False, [7])])
+    check(queue.take, "w", ["snoozing"])
 
 
 @pytest.mark.lengthy
 def test_types_match_real_responses(make_cluster, monkeypatch):
     check, clock = Checker(), testing.ManualClock()
     with JobQueue(make_cluster(1).config.path) as queue:
-        exercise_cluster(check, queue)
+        exercise_cluster(check, queue, monkeypatch)
     with JobQueue.embedded(clock=clock) as queue:
         exercise_jobs(check, queue)
         exercise_settings(check, queue)

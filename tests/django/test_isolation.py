@@ -166,6 +166,7 @@ def test_each_test_of_pytest_django_has_its_own_queue(address: str, queue: JobQu
 def test_production_code_that_resembles_a_test_reaches_the_cluster(
     address: str, queue: JobQueue, tmp_path: Path
 ) -> None:
-    process = run([sys.executable, "-c", PRODUCTION], tmp_path, project_environment(SHOP_CLUSTER=address))
+    environment = project_environment(SHOP_CLUSTER=address, PYTEST_CURRENT_TEST="")
+    process = run([sys.executable, "-c", PRODUCTION], tmp_path, environment)
     assert process.returncode == 0, process.stderr
     assert take_first_arguments(queue) == ["after the tests", "production"]

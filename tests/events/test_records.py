@@ -24,6 +24,8 @@ PERMITTED_LOOKUPS = {
     ("replay.py", "event"),  # The public `Fold.apply` accepts a dictionary.
     ("job_name_mapping.py", "note.fields"),  # These belong to the Raft core's trace, not to the event log.
     ("slow_submitter.py", "reply"),  # This is the response to an RPC.
+    ("live_cluster.py", "state"),  # So is this.
+    ("job_details.py", "event"),  # This is a row of a job's history.
     ("handlers.py", "each.__annotations__"),
 }
 

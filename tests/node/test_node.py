@@ -94,7 +94,7 @@ def test_memory_is_released_after_large_calls(config: Config, run_node: RunNode)
     with ExitStack() as stack:
         for _ in range(6):
             client = stack.enter_context(closing(Connection(address.host, address.port)))
-            with pytest.raises(Fault, match="the limit is 262,144"):
+            with pytest.raises(Fault, match="the limit is 4,194,304"):
                 client.call("Submit", "", 0, 0, too_large, timeout_s=TIMEOUT_S)
         eventually(lambda: rss_kib() < before + 16 * 1024)
 
@@ -110,7 +110,7 @@ def test_peak_memory_is_bounded_under_concurrent_large_calls(config: Config, run
     def send() -> None:
         with closing(Connection(address.host, address.port)) as client:
             for _ in range(2):
-                with pytest.raises(Fault, match="the limit is 262,144"):
+                with pytest.raises(Fault, match="the limit is 4,194,304"):
                     client.call("Submit", "", 0, 0, too_large, timeout_s=TIMEOUT_S)
 
     with ThreadPoolExecutor(8) as threads:

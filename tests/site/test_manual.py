@@ -29,7 +29,7 @@ def test_link_opens(fragment: str) -> None:
     page.send("address", fragment=fragment)
     try:
         assert page.received("message") == page.received("failure") == []
-        assert app.router.address.place == fragment.partition("=")[0]
+        assert app.router.address.place == re.split("[=&]", fragment)[0]
     finally:
         app.router.close_window()
 
