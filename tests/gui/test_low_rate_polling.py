@@ -265,7 +265,7 @@ def test_full_rate_request_wakes_sleeping_poller(monkeypatch: pytest.MonkeyPatch
 def test_cpus_are_too_few_only_if_shared_with_local_nodes(
     processors: int, hosts: list[str], is_so: bool, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(os, "sched_getaffinity", lambda pid: range(processors), raising=False)
+    monkeypatch.setattr(os, "process_cpu_count", lambda: processors)
     assert has_too_few_cpus(hosts) == is_so
 
 

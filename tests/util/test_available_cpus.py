@@ -42,7 +42,7 @@ def test_cgroup_quota_limits_cpus(
     files: dict[str, str],
     expected: int,
 ) -> None:
-    monkeypatch.setattr(os, "sched_getaffinity", lambda _: range(8), raising=False)
+    monkeypatch.setattr(os, "process_cpu_count", lambda: 8)
     mount_point = tmp_path / "control groups"
     for name, text in files.items():
         (mount_point / name).parent.mkdir(parents=True, exist_ok=True)
@@ -54,7 +54,7 @@ def test_cgroup_quota_limits_cpus(
 
 
 def test_default_concurrency_follows_cpu_affinity(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(os, "sched_getaffinity", lambda _: {3}, raising=False)
+    monkeypatch.setattr(os, "process_cpu_count", lambda: 1)
     queue = InMemoryQueue()
     assert Worker(queue, executor="threads").slots == 1
     queue.close()

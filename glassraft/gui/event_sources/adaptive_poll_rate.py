@@ -38,7 +38,7 @@ WALL_CLOCK_JUMP_TOLERANCE_S: Final = 0.05
 
 def has_too_few_cpus(hosts: Collection[str]) -> bool:
     """Return whether all nodes run on this host, with less than one CPU each for them, a client and the GUI."""
-    processors = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
+    processors = os.process_cpu_count() or 1
     return all(map(is_loopback, hosts)) and processors < len(hosts) + 2
 
 
