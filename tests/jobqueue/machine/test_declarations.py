@@ -83,6 +83,7 @@ def test_retried_submission_survives_a_declaration_and_an_upgraded_leader(queue:
 def test_ambiguous_name_needs_a_queue_until_one_declaration_is_dropped(queue: QueueDriver) -> None:
     queue.declare("task", {"queue": "billing"}, DECLARED)
     assert "`glassraft declarations drop task --queue billing`" in reject(queue).message
+    assert "`glassraft declarations drop task --queue mail`" in reject(queue).message
     assert reject(queue, queue="neither").code_name == "bad_argument"
     assert read(queue, queue.submit(queue="mail")) == DECLARED
     assert read(queue, queue.submit(queue="neither", complete=True))["queue"] == "neither"

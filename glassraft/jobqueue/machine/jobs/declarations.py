@@ -121,8 +121,8 @@ def _list_unfit_options(job: Mapping[str, Any], *, may_debounce: bool) -> list[s
 
 def describe_ambiguity(store: Store, task: str) -> str:
     queues = [each.queue for each in store.declarations[task]]
-    command = shlex.join(["glassraft", "declarations", "drop", task, "--queue", queues[0]])
+    commands = (f"`{shlex.join(['glassraft', 'declarations', 'drop', task, '--queue', queue])}`" for queue in queues)
     return (
         f"different modules declare the task {task!r} for the queues {' and '.join(map(repr, queues))}: give the job "
-        f"one of those queues, or remove an obsolete declaration, as in `{command}`"
+        f"one of those queues, or remove the obsolete declaration with {' or '.join(commands)}"
     )
