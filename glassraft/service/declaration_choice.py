@@ -24,7 +24,7 @@ from glassraft.replica.replica import COMMIT_OR_READ_TIMEOUT_S
 from glassraft.service.name_resolver import NameResolver
 from glassraft.service.replica_access import QueueBackend, parse_json_param
 from glassraft.service.rpc_response_builders import unwrap_command_result
-from glassraft.service.task_modules import DeclarationsByTask, TaskModule
+from glassraft.service.task_modules import DeclarationsByTask, LiveDeclarations, TaskModule
 
 MAX_DECLARED_TASKS: Final = 10_000
 MAX_DECLARATIONS_PER_TASK: Final = 20
@@ -33,16 +33,21 @@ REPORT_CACHE_SIZE: Final = 16
 """Number of distinct reports that stay parsed. The workers of one deployment repeat the same text."""
 
 
-def choose(stored: Declarations, reported: Iterable[Declaration]) -> Declarations:
-    """Return a task's declarations, given those of its live workers in the order of their starts.
+def choose(task: str, stored: Declarations, reports: Iterable[LiveDeclarations]) -> Declarations:
+    """Return a task's declarations, given the reports of the live workers in the order of their starts.
 
-    Each replaces those of the same module or for the same queue. One without options is kept only next to another.
+    Each replaces those of the same module or for the same queue. It also replaces another if the workers of either
+    serve the other's queue. They run its jobs, so the task has moved, and does not belong to two services. A
+    declaration without options is kept only next to another.
     """
+    reported = [(each.by_task[task], each.queues) for each in reports if task in each.by_task]
     chosen = list(stored)
-    for new in reported:
+    for new, served in reported:
+        linked = {new.queue, *(other.queue for other, queues in reported if new.queue in queues)}
+        chosen = [each for each in chosen if each.queue not in served and each.queue not in linked]
         # A module's path can differ between hosts, which is no change.
         same = (each for each in stored if each.options == new.options and _is_same_module(each, new))
-        chosen = [each for each in chosen if each.queue != new.queue and not _is_same_module(each, new)]
+        chosen = [each for each in chosen if not _is_same_module(each, new)]
         chosen.append(next(same, new))
     return tuple(sorted(chosen, key=lambda each: each.queue)) if any(each.options for each in chosen) else ()
 
@@ -105,7 +110,7 @@ class DeclarationUpdater:
         omitted = []
         for task in tasks:
             old = stored.get(task, ())
-            new = choose(old, [report[task] for report in reports if task in report])
+            new = choose(task, old, reports)
             if new == old:
                 continue
             if len(new) > MAX_DECLARATIONS_PER_TASK or (not old and room <= 0):
