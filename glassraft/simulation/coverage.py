@@ -162,7 +162,7 @@ COVERAGE_DESCRIPTIONS: Final[Mapping[str, str]] = {
     "extra_starts": "starts beyond max_attempts, of which a job may have one",
     "schedules_fired": "schedule firings that submitted a job, including manual ones",
     "schedules_skipped": "due times skipped because the previous job was unfinished or they were too old",
-    "schedules_refused": "due times whose job was rejected, for example because its task's name was ambiguous",
+    "schedules_refused": "runs whose job was rejected, for example because its task's name was ambiguous",
     "schedules_caught_up": "due times handled after later ones had also passed",
     "firings_too_late": "firings without effect, after an edit or another leader's firing",
     "ticks": "Ticks proposed because a timer was due",

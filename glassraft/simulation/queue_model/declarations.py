@@ -21,6 +21,15 @@ class DeclarationTable:
         """Return True if a job waits in the default queue only because it came before its task's declaration."""
         return job.may_move and job.state in QUEUED_STATES and self.has_other_queue(job.task)
 
+    def is_same_work(self, holder: Options, item: Options) -> bool:
+        """Return True if the holder of a key may stand for a submitted job."""
+        declared = [each.get("partition") for each in self.by_task.get(item["task"], {}).values()]
+        partitions = [holder["partition"]] if "partition" in holder else [None, *declared]
+        return holder["task"] == item["task"] and item.get("partition") in partitions
+
+    def is_ambiguous(self, item: Options) -> bool:
+        return self.fill_in(item, may_debounce=False) is None
+
     def fill_in(self, item: Options, *, may_debounce: bool) -> Options | None:
         """Return a submitted job with its task's options, or None if its name is ambiguous."""
         by_queue = self.by_task.get(item["task"])

@@ -8,6 +8,7 @@ from glassraft.jobqueue.commands import commands
 from glassraft.jobqueue.commands.declarations import check_drop_declaration_command
 from glassraft.jobqueue.commands.job_options import OPTIONS_BEFORE_CLAIM
 from glassraft.jobqueue.commands.key_order import prepare_for_retries
+from glassraft.jobqueue.commands.schedule_options import check_schedule_name
 from glassraft.jobqueue.machine import cluster_settings, timers
 from glassraft.jobqueue.machine.state_machine_versions import STATE_MACHINE_V12, STATE_MACHINE_V13
 from tests.support.queue_driver import SESSION, QueueDriver
@@ -91,6 +92,52 @@ def test_ambiguous_name_needs_a_queue_until_one_declaration_is_dropped(queue: Qu
     queue.execute("DropDeclaration", drop)
     assert read(queue, queue.submit()) == DECLARED
     assert queue.command("DropDeclaration", drop).rejection.code_name == "not_found"
+
+
+@pytest.mark.parametrize("other_queue", ["billing", "default"])
+def test_ambiguous_run_and_handler_are_dead_until_they_are_retried(queue: QueueDriver, other_queue: str) -> None:
+    queue.set_schedule(job={"task": "task"})
+    queue.submit_many([{"task": "t", "on_dead": "task"}])
+    queue.declare("task", {"queue": other_queue}, DECLARED)
+    queue.fire()
+    queue.fail(*queue.take_one(), retry=False)
+    jobs = [job["id"] for job in queue.reader.list_jobs(task="task")["jobs"]]
+    assert [queue.state(job) for job in jobs] == ["dead", "dead"]
+    assert all(f"declarations drop task --queue {other_queue}`" in queue.get(job)["error"] for job in jobs)
+    queue.execute("DropDeclaration", check_drop_declaration_command("task", other_queue))
+    for job in jobs:
+        queue.retry(job)
+    queue.run_due_timers()
+    assert [(queue.state(job), queue.get(job)["queue"]) for job in jobs] == [("ready", "mail")] * 2
+
+
+def test_ambiguous_name_is_rejected_in_a_new_schedule_and_a_manual_run(queue: QueueDriver) -> None:
+    queue.set_schedule(job={"task": "task"})
+    queue.declare("task", {"queue": "billing"}, DECLARED)
+    assert queue.execute("RunSchedule", check_schedule_name("s"))["event"] == "refused"
+    queue.set_schedule(job={"task": "task"})  # An application may repeat this at every start.
+    queue.set_schedule("chosen", job={"task": "task", "queue": "mail"})
+    with pytest.raises(AssertionError, match="different modules declare the task 'task'"):
+        queue.set_schedule("new", job={"task": "task"})
+    assert not queue.reader.list_jobs()["jobs"]
+
+
+@pytest.mark.parametrize("options", [{}, DECLARED | {"complete": True}])
+def test_key_of_an_early_job_covers_the_declared_partition(queue: QueueDriver, options: Any) -> None:
+    job = queue.submit(key="k", unique_for_ms=3_600_000)
+    queue.declare("task", DECLARED)
+    queue.run_due_timers()
+    assert queue.submit(key="k", **options) == job
+    assert "another partition" in reject(queue, key="k", partition="us").message
+    queue.complete(*queue.take_one(queues=["mail"]))
+    queue.purge(job)
+    assert queue.submit(key="k", **options) == job
+
+
+def test_key_of_another_partition_does_not_cover_the_declared_one(queue: QueueDriver) -> None:
+    queue.declare("task", DECLARED)
+    queue.submit(key="k", partition="us")
+    assert "another partition" in reject(queue, key="k").message
 
 
 def test_early_jobs_move_in_bounded_steps_and_no_worker_claims_them_before(queue: QueueDriver) -> None:

@@ -66,17 +66,19 @@ def has_other_queue(store: Store, task: str) -> bool:
     return declared is not None and all(each.queue != DEFAULT_QUEUE for each in declared)
 
 
+def is_declared_partition(store: Store, task: str, partition: str | None) -> bool:
+    return any(each.options.get("partition") == partition for each in store.declarations.get(task, ()))
+
+
 # New jobs
 
 
-def fill_in_all(
-    store: Store, items: Sequence[dict[str, Any]], *, may_debounce: bool
-) -> list[dict[str, Any]] | Rejection:
+def fill_in_all(store: Store, items: Sequence[dict[str, Any]]) -> list[dict[str, Any]] | Rejection:
     """Return submitted jobs with their tasks' declared options, or reject them all if a name is ambiguous."""
     filled = []
     ambiguous = []
     for position, item in enumerate(items):
-        job = fill_in(store.declarations, item, may_debounce=may_debounce)
+        job = fill_in(store.declarations, item)
         if job is None:
             ambiguous.append((position, describe_ambiguity(store, item["task"])))
         else:
@@ -117,6 +119,10 @@ def _list_unfit_options(job: Mapping[str, Any], *, may_debounce: bool) -> list[s
     if "key" not in job or (is_debounced(job) and forbids_debounce):
         return [*unfit, "on_conflict", "max_wait_ms"]
     return unfit if is_debounced(job) and "on_conflict" not in job.get(WITHOUT, ()) else [*unfit, "max_wait_ms"]
+
+
+def is_ambiguous(store: Store, item: dict[str, Any]) -> bool:
+    return fill_in(store.declarations, item) is None
 
 
 def describe_ambiguity(store: Store, task: str) -> str:

@@ -9,7 +9,7 @@ from typing import Any, Final
 
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.commands.job_options import DEFAULT_QUEUE, is_debounced
-from glassraft.jobqueue.machine.jobs import unique_keys
+from glassraft.jobqueue.machine.jobs import declarations, unique_keys
 from glassraft.jobqueue.machine.jobs.unique_keys import HolderDetails
 from glassraft.jobqueue.machine.rejections import reject_command
 from glassraft.jobqueue.machine.state_machine_versions import STATE_MACHINE_V12
@@ -132,6 +132,8 @@ class KeyResolution:
 
     def _describe_other_work(self, item: Mapping[str, Any], holder: HolderDetails) -> str:
         submitted = (item["task"], item.get("partition"))
+        if holder.partition is None and declarations.is_declared_partition(self._store, *submitted):
+            submitted = (item["task"], None)  # The holder may have come before the declaration.
         if self._store.rules.key_is_for_same_work((holder.task, holder.partition), submitted):
             return ""
         return OTHER_PARTITION if holder.task == item["task"] else OTHER_TASK.format(holder.task)
