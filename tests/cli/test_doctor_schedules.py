@@ -33,6 +33,18 @@ def run_by_hand(queue: QueueDriver) -> str:
     return queue.execute("RunSchedule", schedule_options.check_schedule_name("s"))["event"]
 
 
+def test_schedule_is_reported_while_its_task_is_ambiguous(queue):
+    queue.set_schedule()
+    queue.set_schedule("chosen", job={"task": "t", "queue": "a"})
+    queue.declare("t", {"queue": "a"}, {"queue": "b"})
+    [finding] = check_schedules(queue.reader.list_schedules()["schedules"])
+    assert (finding.about, finding.is_so) == ("schedule s", "cannot run")
+    assert "`glassraft declarations drop t --queue a`" in finding.to_do
+    assert queue.reader.get_schedule("s")["held"] == finding.to_do
+    queue.declare("t", {"queue": "a"})
+    assert not list_reports(queue)
+
+
 def test_daily_schedule_is_reported_from_its_first_lost_run_until_it_submits_a_job(queue):
     queue.set_schedule(every_ms=DAY_MS, due_ms=queue.now_ms)
     job = queue.fire(next_ms=queue.now_ms + DAY_MS)["job"]

@@ -3,15 +3,14 @@
 import sqlite3
 from typing import Any, Final
 
-from glassraft.jobqueue.commands.declarations import parse_declarations
-from glassraft.jobqueue.commands.job_options import DEFAULT_QUEUE, is_queue_open
+from glassraft.jobqueue.commands.declarations import Declarations, parse_declarations
 from glassraft.jobqueue.machine.state_machine_versions import STATE_MACHINE_V13
 
 PAGE_BYTES: Final = 512 * 1024
 
 MACHINE_VERSION_SQL: Final = "SELECT machine_version FROM applied WHERE one = 1"
 LIST_DECLARATIONS_SQL: Final = "SELECT task, declared FROM declarations WHERE task > ? ORDER BY task"
-DECLARATIONS_OF_TASK_SQL: Final = "SELECT declared FROM declarations WHERE task = ?"
+DECLARATIONS_OF_TASK_SQL: Final = "SELECT task, declared FROM declarations WHERE task = ?"
 
 
 def list_declarations(connection: sqlite3.Connection, after: str) -> dict[str, Any]:
@@ -29,13 +28,10 @@ def list_declarations(connection: sqlite3.Connection, after: str) -> dict[str, A
     return {"declarations": page, "next": ""}
 
 
-def find_queue(connection: sqlite3.Connection, job: dict[str, Any]) -> str:
-    """Return the queue that a job would get if it were submitted now."""
-    if is_queue_open(job) and _has_table(connection):
-        for (text,) in connection.execute(DECLARATIONS_OF_TASK_SQL, (job["task"],)):
-            if len(declared := parse_declarations(text)) == 1:
-                return declared[0].queue
-    return str(job.get("queue", DEFAULT_QUEUE))
+def read_declarations(connection: sqlite3.Connection, task: str) -> dict[str, Declarations]:
+    """Return the declarations of one task by its name, or {} if it has none."""
+    rows = connection.execute(DECLARATIONS_OF_TASK_SQL, (task,)) if _has_table(connection) else ()
+    return {name: parse_declarations(text) for name, text in rows}
 
 
 def _has_table(connection: sqlite3.Connection) -> bool:

@@ -80,7 +80,7 @@ def fill_in_all(store: Store, items: Sequence[dict[str, Any]]) -> list[dict[str,
     for position, item in enumerate(items):
         job = fill_in(store.declarations, item)
         if job is None:
-            ambiguous.append((position, describe_ambiguity(store, item["task"])))
+            ambiguous.append((position, describe_ambiguity(store.declarations, item["task"])))
         else:
             filled.append(job)
     return reject_command("bad_argument", items, ambiguous, {}) or filled
@@ -121,12 +121,13 @@ def _list_unfit_options(job: Mapping[str, Any], *, may_debounce: bool) -> list[s
     return unfit if is_debounced(job) and "on_conflict" not in job.get(WITHOUT, ()) else [*unfit, "max_wait_ms"]
 
 
-def is_ambiguous(store: Store, item: dict[str, Any]) -> bool:
-    return fill_in(store.declarations, item) is None
+def find_ambiguity(declarations: Mapping[str, Declarations], item: dict[str, Any]) -> str:
+    """Return why a job's name is ambiguous, or "" if it is not."""
+    return "" if fill_in(declarations, item) else describe_ambiguity(declarations, item["task"])
 
 
-def describe_ambiguity(store: Store, task: str) -> str:
-    queues = [each.queue for each in store.declarations[task]]
+def describe_ambiguity(declarations: Mapping[str, Declarations], task: str) -> str:
+    queues = [each.queue for each in declarations[task]]
     commands = (f"`{shlex.join(['glassraft', 'declarations', 'drop', task, '--queue', queue])}`" for queue in queues)
     return (
         f"different modules declare the task {task!r} for the queues {' and '.join(map(repr, queues))}: give the job "
