@@ -136,9 +136,10 @@ def test_nodes_get_through_a_snapshot_a_repair_and_a_failover(
         os.kill(process.node_pid(lagging), signal.SIGCONT)
         eventually(lambda: has_logged(lagging, "install"))
 
-        for file in config.folders.data.glob(f"node-{lagging}.queue*.db"):
-            if PAYLOAD.encode() in file.read_bytes():
-                flip_bit(file)
+        # The node deletes its former database in the background.
+        eventually(lambda: not (config.folders.data / f"node-{lagging}.queue.db").exists())
+        [database] = config.folders.data.glob(f"node-{lagging}.queue.*.db")
+        flip_bit(database)
         scrub_nodes({lagging: config.addresses()[lagging]}, load_user_credentials(config))
         process.wait_for_line(rf"^n{lagging}: the repair is complete")
 
