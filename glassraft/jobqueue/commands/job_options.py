@@ -311,9 +311,9 @@ def replace_marks_by_nulls(item: Mapping[str, Any]) -> dict[str, Any]:
     return dict.fromkeys(names) | {name: value for name, value in item.items() if name not in (WITHOUT, COMPLETE)}
 
 
-def is_queue_open(job: Mapping[str, Any]) -> bool:
-    """Return whether a validated job leaves the choice of its queue to its task."""
-    return COMPLETE not in job and "queue" not in job and "queue" not in job.get(WITHOUT, ())
+def is_option_open(job: Mapping[str, Any], name: str) -> bool:
+    """Return whether a validated job leaves one of the `OPTIONS_BEFORE_CLAIM` to its task."""
+    return COMPLETE not in job and name not in job and name not in job.get(WITHOUT, ())
 
 
 def check_declared_options(options: Any) -> dict[str, Any]:

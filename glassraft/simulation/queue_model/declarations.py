@@ -24,7 +24,7 @@ class DeclarationTable:
     def is_same_work(self, holder: Options, item: Options) -> bool:
         """Return True if the holder of a key may stand for a submitted job."""
         declared = [each.get("partition") for each in self.by_task.get(item["task"], {}).values()]
-        partitions = [holder["partition"]] if "partition" in holder else [None, *declared]
+        partitions = [None, *declared] if leaves_open(holder, "partition") else [holder.get("partition")]
         return holder["task"] == item["task"] and item.get("partition") in partitions
 
     def is_ambiguous(self, item: Options) -> bool:
@@ -40,7 +40,7 @@ class DeclarationTable:
             return None if len(by_queue) > 1 and queue == "default" and queue not in by_queue else item
         if len(by_queue) == 1:
             [queue] = by_queue
-        elif leaves_queue_open(item) or queue not in by_queue:
+        elif leaves_open(item, "queue") or queue not in by_queue:
             return None
         settled = {*item, *item.get("without", ())}
         declared = {name: value for name, value in by_queue[queue].items() if name not in settled}
@@ -54,5 +54,5 @@ class DeclarationTable:
         return {**declared, **item, "complete": True}
 
 
-def leaves_queue_open(item: Options) -> bool:
-    return not {"complete", "queue"} & {*item, *item.get("without", ())}
+def leaves_open(item: Options, option: str) -> bool:
+    return not {"complete", option} & {*item, *item.get("without", ())}

@@ -134,10 +134,35 @@ def test_key_of_an_early_job_covers_the_declared_partition(queue: QueueDriver, o
     assert queue.submit(key="k", **options) == job
 
 
-def test_key_of_another_partition_does_not_cover_the_declared_one(queue: QueueDriver) -> None:
+@pytest.mark.parametrize("chosen", [{"partition": "us"}, {"partition": None}, {"partition": ""}, {"complete": True}])
+@pytest.mark.parametrize("is_early", [False, True])
+def test_key_of_a_job_that_chose_its_partition_does_not_cover_the_declared_one(
+    queue: QueueDriver, chosen: Any, is_early: bool
+) -> None:
+    queue.declare("other" if is_early else "task", DECLARED)
+    holder = {"key": "k", "queue": "mail", "unique_for_ms": 3_600_000, **chosen}
+    job = queue.submit(**holder)
     queue.declare("task", DECLARED)
-    queue.submit(key="k", partition="us")
+    for policy in ("return", "replace", "debounce"):
+        assert "another partition" in reject(queue, key="k", on_conflict=policy).message
+    queue.complete(*queue.take_one(queues=["mail"]))
+    queue.purge(job)
     assert "another partition" in reject(queue, key="k").message
+    assert queue.submit(**holder) == job
+
+
+def test_items_of_one_submission_with_one_key_need_the_same_partition(queue: QueueDriver) -> None:
+    queue.declare("task", DECLARED)
+    items = [{"task": "task", "key": "k", **each} for each in ({"partition": None}, {})]
+    assert "another partition" in queue.command("Submit", commands.check_submit_jobs_command(items)).rejection.message
+
+
+def test_key_from_before_the_upgrade_covers_the_declared_partition(queue: QueueDriver) -> None:
+    queue.set_version(STATE_MACHINE_V12)
+    job = queue.submit(key="k")
+    queue.execute("SetMachineVersion", cluster_settings.encode_version_upgrade(STATE_MACHINE_V13))
+    queue.declare("task", DECLARED)
+    assert queue.submit(key="k", queue="default") == job
 
 
 def test_early_jobs_move_in_bounded_steps_and_no_worker_claims_them_before(queue: QueueDriver) -> None:

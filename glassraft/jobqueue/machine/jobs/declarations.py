@@ -17,10 +17,10 @@ from glassraft.jobqueue.commands.job_options import (
     OPTIONS_EXCLUDED_BY_DEBOUNCE,
     WITHOUT,
     is_debounced,
-    is_queue_open,
+    is_option_open,
 )
 from glassraft.jobqueue.machine.rejections import reject_command
-from glassraft.jobqueue.machine.schema import TIMER_KIND_FIND_MOVES
+from glassraft.jobqueue.machine.schema import MAY_MOVE, SETTLED_PARTITION, TIMER_KIND_FIND_MOVES
 from glassraft.jobqueue.machine.store import Rejection, Store
 
 # Commands
@@ -107,7 +107,7 @@ def fill_in(
 
 
 def _select_by_queue(declared: Declarations, item: Mapping[str, Any]) -> Declaration | None:
-    if is_queue_open(item):
+    if is_option_open(item, "queue"):
         return None
     return next((each for each in declared if each.queue == item.get("queue", DEFAULT_QUEUE)), None)
 
@@ -119,6 +119,12 @@ def _list_unfit_options(job: Mapping[str, Any], *, may_debounce: bool) -> list[s
     if "key" not in job or (is_debounced(job) and forbids_debounce):
         return [*unfit, "on_conflict", "max_wait_ms"]
     return unfit if is_debounced(job) and "on_conflict" not in job.get(WITHOUT, ()) else [*unfit, "max_wait_ms"]
+
+
+def find_marks(item: Mapping[str, Any]) -> int:
+    """Return the bits of `jobs.open_options` that determine how a later declaration affects a new job."""
+    marks = MAY_MOVE if is_option_open(item, "queue") else 0
+    return marks | SETTLED_PARTITION if "key" in item and not is_option_open(item, "partition") else marks
 
 
 def find_ambiguity(declarations: Mapping[str, Declarations], item: dict[str, Any]) -> str:

@@ -128,15 +128,15 @@ class KeyResolution:
             return unique_keys.read_holder_details(self._store, item.get("queue", DEFAULT_QUEUE), item["key"], holder)
         earlier = self.items[holder - self._first_id]
         batch = self._find_batch_id(earlier["batch"]) if "batch" in earlier else None
-        return HolderDetails(earlier["task"], earlier.get("partition"), batch, self._resolve_dependencies(earlier))
+        return HolderDetails(earlier["task"], earlier.get("partition", ""), batch, self._resolve_dependencies(earlier))
 
     def _describe_other_work(self, item: Mapping[str, Any], holder: HolderDetails) -> str:
-        submitted = (item["task"], item.get("partition"))
-        if holder.partition is None and declarations.is_declared_partition(self._store, *submitted):
-            submitted = (item["task"], None)  # The holder may have come before the declaration.
-        if self._store.rules.key_is_for_same_work((holder.task, holder.partition), submitted):
+        task, partition = item["task"], item.get("partition")
+        if holder.partition is None and declarations.is_declared_partition(self._store, task, partition):
+            partition = None
+        if self._store.rules.key_is_for_same_work((holder.task, holder.partition or None), (task, partition)):
             return ""
-        return OTHER_PARTITION if holder.task == item["task"] else OTHER_TASK.format(holder.task)
+        return OTHER_PARTITION if holder.task == task else OTHER_TASK.format(holder.task)
 
     def _describe_other_workflow(self, item: Mapping[str, Any], holder: HolderDetails) -> str:
         # A key can outlast its job's batch, so a repeated submission may name a batch that no longer exists.

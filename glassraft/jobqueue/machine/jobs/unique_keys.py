@@ -38,6 +38,7 @@ class HolderDetails(NamedTuple):
 
     task: str
     partition: str | None
+    """Empty if the holder has none by choice, and None if it may have preceded its task's declaration."""
     batch: int | None
     after: frozenset[int]
 
