@@ -43,11 +43,10 @@ def choose(task: str, stored: Declarations, reports: Iterable[LiveDeclarations])
     reported = [(each.by_task[task], each.queues) for each in reports if task in each.by_task]
     chosen = list(stored)
     for new, served in reported:
-        linked = {new.queue, *(other.queue for other, queues in reported if new.queue in queues)}
-        chosen = [each for each in chosen if each.queue not in served and each.queue not in linked]
+        replaced = {new.queue, *served, *(other.queue for other, queues in reported if new.queue in queues)}
         # A module's path can differ between hosts, which is no change.
         same = (each for each in stored if each.options == new.options and _is_same_module(each, new))
-        chosen = [each for each in chosen if not _is_same_module(each, new)]
+        chosen = [each for each in chosen if each.queue not in replaced and not _is_same_module(each, new)]
         chosen.append(next(same, new))
     return tuple(sorted(chosen, key=lambda each: each.queue)) if any(each.options for each in chosen) else ()
 
