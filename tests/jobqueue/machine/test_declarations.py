@@ -111,6 +111,21 @@ def test_ambiguous_run_and_handler_are_dead_until_they_are_retried(queue: QueueD
     assert [(queue.state(job), queue.get(job)["queue"]) for job in jobs] == [("ready", "mail")] * 2
 
 
+@pytest.mark.parametrize("is_running", [False, True])
+def test_ambiguous_run_does_not_cancel_the_previous_job(queue: QueueDriver, is_running: bool) -> None:
+    queue.declare("task", DECLARED)
+    queue.set_schedule(job={"task": "task"}, overlap="cancel")
+    previous = queue.fire()["job"]
+    if is_running:
+        queue.take_one(queues=["mail"])
+    events = queue.events(previous)
+    queue.declare("task", {"queue": "billing"}, DECLARED)
+    assert (queue.fire()["event"], queue.events(previous)) == ("skipped", events)
+    queue.execute("DropDeclaration", check_drop_declaration_command("task", "billing"))
+    assert queue.fire()["event"] == "fired"
+    assert queue.events(previous)[-1].startswith("cancel")
+
+
 def test_ambiguous_name_is_rejected_in_a_new_schedule_and_a_manual_run(queue: QueueDriver) -> None:
     queue.set_schedule(job={"task": "task"})
     queue.declare("task", {"queue": "billing"}, DECLARED)
