@@ -24,7 +24,7 @@ def queue():
 
 
 def list_reports(queue: QueueDriver) -> list[str]:
-    findings = list(check_schedules(queue.reader.list_schedules()["schedules"], []))
+    findings = list(check_schedules(queue.reader.list_schedules()["schedules"]))
     assert queue.reader.count_stalled_schedules() == len(findings)
     return [finding.is_so for finding in findings]
 
@@ -37,7 +37,7 @@ def test_schedule_is_reported_while_its_task_is_ambiguous(queue):
     queue.set_schedule()
     queue.set_schedule("chosen", job={"task": "t", "queue": "a"})
     queue.declare("t", {"queue": "a"}, {"queue": "b"})
-    [finding] = check_schedules(queue.reader.list_schedules()["schedules"], [])
+    [finding] = check_schedules(queue.reader.list_schedules()["schedules"])
     assert (finding.about, finding.is_so) == ("schedule s", "cannot run")
     assert "`glassraft declarations drop t --queue a`" in finding.to_do
     assert queue.reader.get_schedule("s")["held"] == finding.to_do
@@ -45,11 +45,10 @@ def test_schedule_is_reported_while_its_task_is_ambiguous(queue):
     assert not list_reports(queue)
 
 
-def test_cause_that_the_leader_reports_is_not_repeated_and_hides_no_lost_run():
+def test_schedule_that_cannot_run_is_reported_with_its_lost_run():
     schedules = [{"name": "s", "held": "no such zone", "stalled": "a job holds its key"}]
     lost_run = "lost its latest run: a job holds its key"
-    assert [each.is_so for each in check_schedules(schedules, [])] == ["cannot run", lost_run]
-    assert [each.is_so for each in check_schedules(schedules, ["schedule 's' cannot run: no such zone"])] == [lost_run]
+    assert [each.is_so for each in check_schedules(schedules)] == ["cannot run", lost_run]
 
 
 def test_daily_schedule_is_reported_from_its_first_lost_run_until_it_submits_a_job(queue):
