@@ -23,7 +23,9 @@ class DeclarationTable:
 
     def is_same_work(self, holder: Options, item: Options) -> bool:
         """Return True if the holder of a key may stand for a submitted job."""
-        declared = [each.get("partition") for each in self.by_task.get(item["task"], {}).values()]
+        by_queue = self.by_task.get(item["task"], {})
+        queue = item.get("queue", "default")
+        declared = [each.get("partition") for name, each in by_queue.items() if len(by_queue) == 1 or name == queue]
         partitions = [None, *declared] if leaves_open(holder, "partition") else [holder.get("partition")]
         return holder["task"] == item["task"] and item.get("partition") in partitions
 
@@ -51,7 +53,7 @@ class DeclarationTable:
             declared.pop("max_wait_ms", None)
         if "deadline_ms" in item:
             declared.pop("start_within_ms", None)
-        return {**declared, **item, "complete": True}
+        return {"queue": "default", **declared, **item}
 
 
 def leaves_open(item: Options, option: str) -> bool:

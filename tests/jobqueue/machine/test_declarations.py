@@ -166,6 +166,31 @@ def test_key_of_a_job_that_chose_its_partition_does_not_cover_the_declared_one(
     assert queue.submit(**holder) == job
 
 
+def test_key_of_a_job_by_name_covers_a_partition_that_a_deployment_adds(queue: QueueDriver) -> None:
+    queue.declare("task", {"queue": "mail"})
+    job = queue.submit(key="k")
+    queue.declare("task", DECLARED)
+    assert queue.submit(key="k") == job
+    queue.submit(task="parent")
+    follow_ups = [{"task": "task", "key": "k"}]
+    queue.execute("Complete", commands.check_complete_jobs_command([[*queue.take_one(), None, follow_ups]]))
+    assert [each["id"] for each in queue.reader.list_jobs(task="task")["jobs"]] == [job]
+
+
+def test_key_does_not_cover_the_partition_of_another_module(queue: QueueDriver) -> None:
+    queue.declare("task", {"queue": "billing"}, DECLARED)
+    queue.submit(key="k", queue="billing")
+    assert "another partition" in reject(queue, key="k", queue="billing", partition="eu").message
+
+
+def test_job_that_found_a_declaration_stays_in_the_default_queue(queue: QueueDriver) -> None:
+    queue.declare("task", {"priority": 1})
+    job = queue.submit()
+    queue.declare("task", DECLARED)
+    queue.run_due_timers()
+    assert queue.get(job)["queue"] == "default"
+
+
 def test_items_of_one_submission_with_one_key_need_the_same_partition(queue: QueueDriver) -> None:
     queue.declare("task", DECLARED)
     items = [{"task": "task", "key": "k", **each} for each in ({"partition": None}, {})]

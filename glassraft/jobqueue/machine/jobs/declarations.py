@@ -66,8 +66,10 @@ def has_other_queue(store: Store, task: str) -> bool:
     return declared is not None and all(each.queue != DEFAULT_QUEUE for each in declared)
 
 
-def is_declared_partition(store: Store, task: str, partition: str | None) -> bool:
-    return any(each.options.get("partition") == partition for each in store.declarations.get(task, ()))
+def has_declared_partition(store: Store, item: Mapping[str, Any]) -> bool:
+    """Return whether a submitted job has the partition that its task declares."""
+    selected = _select(store.declarations.get(item["task"], ()), item)
+    return selected is not None and selected.options.get("partition") == item.get("partition")
 
 
 # New jobs
@@ -93,20 +95,23 @@ def fill_in(
     declared = declarations.get(item["task"])
     if declared is None:
         return item
-    selected = declared[0] if len(declared) == 1 else _select_by_queue(declared, item)
+    selected = _select(declared, item)
     if COMPLETE in item:
         # The workers of all the modules may serve the default queue, so any of their functions could run there.
         return None if selected is None and item.get("queue", DEFAULT_QUEUE) == DEFAULT_QUEUE else item
     if selected is None:
         return None
-    job = {**selected.options, **item, COMPLETE: True}
+    job = {"queue": selected.queue, **selected.options, **item}
     for name in (*item.get(WITHOUT, ()), *_list_unfit_options(job, may_debounce=may_debounce)):
         if name not in item:
             job.pop(name, None)
     return job
 
 
-def _select_by_queue(declared: Declarations, item: Mapping[str, Any]) -> Declaration | None:
+def _select(declared: Declarations, item: Mapping[str, Any]) -> Declaration | None:
+    """Return a task's only declaration, or else the one for the queue that a job names."""
+    if len(declared) == 1:
+        return declared[0]
     if is_option_open(item, "queue"):
         return None
     return next((each for each in declared if each.queue == item.get("queue", DEFAULT_QUEUE)), None)

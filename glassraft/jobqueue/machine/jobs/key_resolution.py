@@ -8,7 +8,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
 from glassraft.jobqueue import ids
-from glassraft.jobqueue.commands.job_options import DEFAULT_QUEUE, is_debounced
+from glassraft.jobqueue.commands.job_options import DEFAULT_QUEUE, is_debounced, is_option_open
 from glassraft.jobqueue.machine.jobs import declarations, unique_keys
 from glassraft.jobqueue.machine.jobs.unique_keys import HolderDetails
 from glassraft.jobqueue.machine.rejections import reject_command
@@ -128,13 +128,15 @@ class KeyResolution:
             return unique_keys.read_holder_details(self._store, item.get("queue", DEFAULT_QUEUE), item["key"], holder)
         earlier = self.items[holder - self._first_id]
         batch = self._find_batch_id(earlier["batch"]) if "batch" in earlier else None
-        return HolderDetails(earlier["task"], earlier.get("partition", ""), batch, self._resolve_dependencies(earlier))
+        after = self._resolve_dependencies(earlier)
+        is_partition_open = is_option_open(earlier, "partition")
+        return HolderDetails(earlier["task"], earlier.get("partition"), is_partition_open, batch, after)
 
     def _describe_other_work(self, item: Mapping[str, Any], holder: HolderDetails) -> str:
         task, partition = item["task"], item.get("partition")
-        if holder.partition is None and declarations.is_declared_partition(self._store, task, partition):
+        if holder.is_partition_open and declarations.has_declared_partition(self._store, item):
             partition = None
-        if self._store.rules.key_is_for_same_work((holder.task, holder.partition or None), (task, partition)):
+        if self._store.rules.key_is_for_same_work((holder.task, holder.partition), (task, partition)):
             return ""
         return OTHER_PARTITION if holder.task == task else OTHER_TASK.format(holder.task)
 

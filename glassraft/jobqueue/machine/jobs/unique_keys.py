@@ -38,7 +38,8 @@ class HolderDetails(NamedTuple):
 
     task: str
     partition: str | None
-    """Empty if the holder has none by choice, and None if it may have preceded its task's declaration."""
+    is_partition_open: bool
+    """Whether the holder lacks a partition only because its task had declared none."""
     batch: int | None
     after: frozenset[int]
 
@@ -56,7 +57,8 @@ def read_holder_details(store: Store, queue: str, key: str, holder: int) -> Hold
     )
     if task is None:
         return None
-    return HolderDetails(task, partition, batch, frozenset(map(int, after.split(",") if after else ())))
+    dependencies = frozenset(map(int, after.split(",") if after else ()))
+    return HolderDetails(task, partition or None, partition is None, batch, dependencies)
 
 
 def save_holder_details(store: Store, id_ranges: Sequence[tuple[int, int]]) -> None:
