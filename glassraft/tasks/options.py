@@ -55,6 +55,13 @@ def check_options(name: str, options: Mapping[str, Any]) -> None:
     check_job(job_to_wire({"task": name, **options, **({"key": "any"} if needs_key else {})}))
 
 
+def reject_options_of_one_job(options: Mapping[str, Any]) -> None:
+    """Raise `BadArgument` for an option that `@task` cannot declare, because a job by name would not get it."""
+    for name, value in options.items():
+        if value is not None and name in CallOptions.__optional_keys__ - TaskOptions.__optional_keys__:
+            raise BadArgument(f"@task cannot declare {name}: pass it with each job, as in .options({name}=...)")
+
+
 def encode_declared_options(tasks: Iterable[str]) -> Mapping[str, Mapping[str, Any]]:
     """Return all options that a worker can supply, in wire format, for those of the named tasks that declare any."""
     all_bits = sum(OPEN_OPTION_BITS.values())

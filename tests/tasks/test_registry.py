@@ -225,6 +225,14 @@ def test_give_up_on_rejects_non_exception_at_registration(errors: Any) -> None:
         registry.task(give_up_on=errors)(lambda: None)
 
 
+@pytest.mark.parametrize("option", [{"key": "k"}, {"delay": 5}, {"deadline": 2_000_000_000}, {"batch": "b"}])
+def test_option_that_a_job_by_name_would_ignore_is_rejected_at_registration(option: Any) -> None:
+    [name] = option
+    with pytest.raises(BadArgument, match=rf"pass it with each job, as in \.options\({name}=\.\.\.\)"):
+        registry.task(name="report", **option)(lambda: None)
+    assert "report" not in registry.TASKS
+
+
 def test_positional_task_name_error_suggests_name_keyword() -> None:
     with pytest.raises(BadArgument, match=r"@task\(name='send_mail'\)"):
         registry.task("send_mail")  # type: ignore[call-overload]
