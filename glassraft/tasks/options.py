@@ -4,7 +4,7 @@ jobqueue/commands/job_options.py describes the options. Type checkers cannot rea
 """
 
 from collections.abc import Iterable, Mapping, Sequence
-from typing import Any, Literal, TypedDict
+from typing import Any, Final, Literal, TypedDict
 
 from glassraft.errors import BadArgument
 from glassraft.jobqueue.commands.job_options import OPEN_OPTION_BITS, OPTIONS_BEFORE_CLAIM, check_job
@@ -49,6 +49,9 @@ class CallOptions(TaskOptions, total=False):
     trace: Mapping[str, str]
 
 
+_OPTIONS_OF_ONE_JOB: Final = CallOptions.__optional_keys__ - TaskOptions.__optional_keys__
+
+
 def check_options(name: str, options: Mapping[str, Any]) -> None:
     """Raise `BadArgument` if these job options are invalid for every job of the named task, whatever its arguments."""
     needs_key = "key" not in options and any(option in options for option in OPTIONS_REQUIRING_UNIQUE_KEY)
@@ -58,7 +61,7 @@ def check_options(name: str, options: Mapping[str, Any]) -> None:
 def reject_options_of_one_job(options: Mapping[str, Any]) -> None:
     """Raise `BadArgument` for an option that `@task` cannot declare, because a job by name would not get it."""
     for name, value in options.items():
-        if value is not None and name in CallOptions.__optional_keys__ - TaskOptions.__optional_keys__:
+        if value is not None and name.removesuffix("_ms") in _OPTIONS_OF_ONE_JOB:
             raise BadArgument(f"@task cannot declare {name}: pass it with each job, as in .options({name}=...)")
 
 

@@ -225,7 +225,7 @@ def test_give_up_on_rejects_non_exception_at_registration(errors: Any) -> None:
         registry.task(give_up_on=errors)(lambda: None)
 
 
-@pytest.mark.parametrize("option", [{"key": "k"}, {"delay": 5}, {"deadline": 2_000_000_000}, {"batch": "b"}])
+@pytest.mark.parametrize("option", [{"key": "k"}, {"delay": 5}, {"delay_ms": 5}, {"batch": "b"}])
 def test_option_that_a_job_by_name_would_ignore_is_rejected_at_registration(option: Any) -> None:
     [name] = option
     with pytest.raises(BadArgument, match=rf"pass it with each job, as in \.options\({name}=\.\.\.\)"):
