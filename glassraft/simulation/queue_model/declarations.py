@@ -23,29 +23,31 @@ class DeclarationTable:
 
     def is_same_work(self, holder: Options, item: Options) -> bool:
         """Return True if the holder of a key may stand for a submitted job."""
-        by_queue = self.by_task.get(item["task"], {})
-        queue = item.get("queue", "default")
-        declared = [each.get("partition") for name, each in by_queue.items() if len(by_queue) == 1 or name == queue]
-        partitions = [None, *declared] if leaves_open(holder, "partition") else [holder.get("partition")]
+        declared = (self._select(item) or {}).get("partition")
+        partitions = [None, declared] if leaves_open(holder, "partition") else [holder.get("partition")]
         return holder["task"] == item["task"] and item.get("partition") in partitions
+
+    def _select(self, item: Options) -> Options | None:
+        """Return a task's only declaration, or else the one for the queue that a job names."""
+        by_queue = self.by_task.get(item["task"], {})
+        if len(by_queue) == 1:
+            return next(iter(by_queue.values()))
+        return None if leaves_open(item, "queue") else by_queue.get(item.get("queue", "default"))
 
     def is_ambiguous(self, item: Options) -> bool:
         return self.fill_in(item, may_debounce=False) is None
 
     def fill_in(self, item: Options, *, may_debounce: bool) -> Options | None:
         """Return a submitted job with its task's options, or None if its name is ambiguous."""
-        by_queue = self.by_task.get(item["task"])
-        if by_queue is None:
+        if item["task"] not in self.by_task:
             return item
-        queue = item.get("queue", "default")
+        selected = self._select(item)
         if "complete" in item:
-            return None if len(by_queue) > 1 and queue == "default" and queue not in by_queue else item
-        if len(by_queue) == 1:
-            [queue] = by_queue
-        elif leaves_open(item, "queue") or queue not in by_queue:
+            return None if selected is None and item.get("queue", "default") == "default" else item
+        if selected is None:
             return None
         settled = {*item, *item.get("without", ())}
-        declared = {name: value for name, value in by_queue[queue].items() if name not in settled}
+        declared = {name: value for name, value in selected.items() if name not in settled}
         can_debounce = may_debounce and not (item.get("after") or item.get("batch") or item.get("unique_for_ms"))
         if "key" not in item or (declared.get("on_conflict") == "debounce" and not can_debounce):
             declared.pop("on_conflict", None)
