@@ -30,8 +30,9 @@ def fakes():
 
 
 @pytest.fixture
-def driver(fakes):
-    """A driver without threads, whose first claim is in flight."""
+def driver(fakes, monkeypatch):
+    """A driver without threads, whose clock stands still and whose first claim is in flight."""
+    monkeypatch.setattr(driver_module, "time", Mock(monotonic=lambda: 1_000.0))
     driver = make_driver(fakes)
     driver.step(events.Tick())
     fakes.reset_mock()
