@@ -1,7 +1,6 @@
 """Queries on the tasks' declarations. `QueueReader` runs each in a read transaction."""
 
 import sqlite3
-from collections.abc import Iterable
 from typing import Any, Final
 
 from glassraft.jobqueue.commands.declarations import Declarations, parse_declarations
@@ -29,12 +28,10 @@ def list_declarations(connection: sqlite3.Connection, after: str) -> dict[str, A
     return {"declarations": page, "next": ""}
 
 
-def read_declarations(connection: sqlite3.Connection, tasks: Iterable[str]) -> dict[str, Declarations]:
-    """Return the declarations of those of the tasks that have any."""
-    if not _has_table(connection):
-        return {}
-    rows = (row for task in tasks for row in connection.execute(DECLARATIONS_OF_TASK_SQL, (task,)))
-    return {task: parse_declarations(text) for task, text in rows}
+def read_declarations(connection: sqlite3.Connection, task: str) -> dict[str, Declarations]:
+    """Return the declarations of one task by its name, or {} if it has none."""
+    rows = connection.execute(DECLARATIONS_OF_TASK_SQL, (task,)) if _has_table(connection) else ()
+    return {name: parse_declarations(text) for name, text in rows}
 
 
 def _has_table(connection: sqlite3.Connection) -> bool:

@@ -1,5 +1,6 @@
 """A job by name gets its task's stored options, and one that came before them moves to the declared queue."""
 
+import tracemalloc
 from typing import Any
 
 import pytest
@@ -264,3 +265,18 @@ def test_pause_holds_schedules_from_version_13(queue: QueueDriver, version: int,
     assert queue.machine.next_schedule_due_ms() == (None if is_held else due_ms)
     queue.set_cluster(paused=0)
     assert queue.machine.next_schedule_due_ms() == due_ms
+
+
+def test_list_of_schedules_does_not_hold_all_their_arguments(queue: QueueDriver) -> None:
+    count, size = 100, 50_000
+    for number in range(count):
+        queue.set_schedule(f"s{number}", job={"task": "task", "args": ["x" * size]})
+    queue.declare("task", DECLARED)
+    tracemalloc.start()
+    try:
+        listed = queue.reader.list_schedules()["schedules"]
+        _, peak = tracemalloc.get_traced_memory()
+    finally:
+        tracemalloc.stop()
+    assert [each["queue"] for each in listed] == ["mail"] * count
+    assert peak < count * size / 4
