@@ -7,7 +7,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final, Literal, TypedDict
 
 from glassraft.errors import BadArgument
-from glassraft.jobqueue.commands.job_options import OPEN_OPTION_BITS, OPTIONS_BEFORE_CLAIM, check_job
+from glassraft.jobqueue.commands.job_options import ALL_OPEN_OPTIONS, OPEN_OPTION_BITS, OPTIONS_BEFORE_CLAIM, check_job
 from glassraft.tasks.job_specs import (
     DEFAULT_JOB_OPTIONS_BY_TASK,
     OPTIONS_REQUIRING_UNIQUE_KEY,
@@ -67,8 +67,7 @@ def reject_options_of_one_job(options: Mapping[str, Any]) -> None:
 
 def encode_declared_options(tasks: Iterable[str]) -> Mapping[str, Mapping[str, Any]]:
     """Return all options that a worker can supply, in wire format, for those of the named tasks that declare any."""
-    all_bits = sum(OPEN_OPTION_BITS.values())
-    return {task: options for task in tasks if (options := encode_open_options(task, all_bits))}
+    return {task: options for task in tasks if (options := encode_open_options(task, ALL_OPEN_OPTIONS))}
 
 
 def encode_options_before_claim(options: Mapping[str, Any]) -> Mapping[str, Any]:

@@ -231,6 +231,7 @@ OPEN_OPTION_BITS: Final[Mapping[str, int]] = {
     "unique_for_ms": 32,
 }
 """The options that matter only after a claim, so that a worker can supply them (machine/jobs/declared_options.py)."""
+ALL_OPEN_OPTIONS: Final = sum(OPEN_OPTION_BITS.values())
 
 OPTIONS_BEFORE_CLAIM: Final = (
     *("queue", "partition", "priority", "start_within_ms"),
