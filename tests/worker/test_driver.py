@@ -31,7 +31,7 @@ def fakes():
 
 @pytest.fixture
 def driver(fakes, monkeypatch):
-    """A driver without threads, whose clock stands still and whose first claim is in flight."""
+    """A driver that has no threads, reads a constant time, and has sent its first claim."""
     monkeypatch.setattr(driver_module, "time", Mock(monotonic=lambda: 1_000.0))
     driver = make_driver(fakes)
     driver.step(events.Tick())
